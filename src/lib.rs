@@ -13,6 +13,5 @@ pub mod tools;
 
 mod text;
 
-use ringlog_client::raw as client;
 use ringlog_engine::{access, compaction, format, io, log, policy, shard, throttle};
 use ringlog_wire::{errors, protocol, types};

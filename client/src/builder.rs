@@ -8,13 +8,13 @@ use std::time::Duration;
 use crate::consume::open::ConsumerConfig;
 use crate::error::{Error, Result};
 use crate::net::Net;
+use crate::net::options::Options;
 use crate::net::security::Security;
 use crate::net::session::{Session, SessionConfig};
 #[cfg(feature = "tls")]
 use crate::net::tls::Tls;
 use crate::produce::config::ProducerConfig;
 use crate::produce::partitioner::Partitioner;
-use crate::raw::Options;
 use crate::record::Start;
 use ringlog_wire::format::batch::Codec;
 use ringlog_wire::protocol::fetch::Isolation;

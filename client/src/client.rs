@@ -13,14 +13,14 @@ use crate::error::{About, Error, Fate, Result};
 use crate::group::RecordSource;
 use crate::group::member::OnDrop;
 use crate::net::admin::OffsetSpec;
+use crate::net::descriptions::{Altered, Stats, TopicDescription};
+use crate::net::server_info::ServerInfo;
 use crate::net::session::Session;
 use crate::net::tokio::Tokio;
 use crate::produce::buffer::Accumulator;
 use crate::produce::delivery::Delivery;
 use crate::produce::transaction::{EndCall, SendGuard, SharedTransaction};
 use crate::produce::{self, ProducerParts, not_transactional};
-use crate::raw::ServerInfo;
-use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Start};
 
 /// A client of one server. Clones share their connections.
@@ -81,7 +81,7 @@ impl Client {
         configs: &[(&str, &str)],
     ) -> Result<Vec<String>> {
         let made = self.session().await.create_topic(name, partitions, configs).await;
-        made.map(|(_, notices)| notices).map_err(failed(About::Topic(name)))
+        made.map_err(failed(About::Topic(name)))
     }
 
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
@@ -122,7 +122,7 @@ impl Client {
     /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub async fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
         let deleted = self.session().await.delete_records(topic, partition, before).await;
-        deleted.map(|start| start.get()).map_err(failed(About::Partition(topic, partition)))
+        deleted.map_err(failed(About::Partition(topic, partition)))
     }
 
     /// Makes all records of a partition durable. Returns the offset after the last of them.

@@ -225,8 +225,8 @@ impl Error {
         self.0.partition
     }
 
-    /// The underlying [`raw::Error`](crate::raw::Error), for programs that write their own
-    /// messages. `None` if the error was detected before anything was sent.
+    /// The underlying error, whose text has no advice, for programs that write their own messages.
+    /// `None` if the error was detected before anything was sent.
     pub fn cause(&self) -> Option<&Cause> {
         self.0.cause.as_deref()
     }

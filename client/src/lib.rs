@@ -146,49 +146,49 @@
 //! | `tokio`, on by default | the async API |
 //! | `tls` | `Tls` and `ClientBuilder::tls`, by rustls; it needs a C compiler |
 //! | `zstd` | zstd by its C library, which is faster and has all levels; it needs a C compiler |
-//!
-//! [`raw`] is for programs that fill batches themselves or bring their own sockets, such as load
-//! generators, and [`wire`] has the messages of the protocol.
-//!
-//! Items that are hidden from these pages are no API, and may change in any version. Only those
-//! that version 0.4.0 exported stay as they are.
+
+#![cfg_attr(
+    not(feature = "unstable-internals"),
+    allow(dead_code, reason = "some code is reached only through `internals`")
+)]
 
 pub mod blocking;
 mod builder;
 #[cfg(feature = "tokio")]
 mod client;
-mod compat;
 mod consume;
 mod core;
 mod error;
-#[doc(hidden)]
-pub mod files;
+mod files;
 mod group;
+// `cargo doc --workspace` turns the feature on, so `not(doc)` keeps the module off the pages.
+#[cfg(all(feature = "unstable-internals", not(doc)))]
+pub mod internals;
 mod net;
 mod produce;
-pub mod raw;
 mod record;
 
 pub use builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
 #[cfg(feature = "tokio")]
 pub use client::{Client, Consumer, Producer};
 pub use error::{Error, ErrorKind, Fate, Result};
+pub use net::descriptions::{
+    Altered, Config, HistogramExport, PartitionDescription, Stats, TopicDescription,
+};
 pub use net::security::Security;
+pub use net::server_info::ServerInfo;
 #[cfg(feature = "tls")]
 pub use net::tls::Tls;
 #[cfg(feature = "tokio")]
 pub use produce::delivery::Delivery;
 pub use produce::partitioner::Partitioner;
-#[doc(inline)]
-pub use raw::ServerInfo;
-#[doc(inline)]
-pub use raw::admin::{Altered, Config, PartitionDescription, Stats, TopicDescription};
 pub use record::{Appended, AsRecord, ConsumerRecord, Position, Record, Start};
-pub use ringlog_wire as wire;
 pub use ringlog_wire::errors::ErrorCode;
 pub use ringlog_wire::format::batch::Codec;
 pub use ringlog_wire::protocol::fetch::Isolation;
-pub use ringlog_wire::types::AckLevel;
+pub use ringlog_wire::protocol::hello::Limits;
+pub use ringlog_wire::protocol::topics::ConfigSource;
+pub use ringlog_wire::types::{AckLevel, Handle, ShardId};
 
 /// Compiles the program in the README.
 #[cfg(doctest)]

@@ -2,6 +2,8 @@
 //! epoch.
 
 use clap::Args;
+use ringlog_client::Error;
+use ringlog_client::blocking::Client;
 use serde::Serialize;
 
 use super::Failure;
@@ -9,7 +11,6 @@ use super::args::epoch;
 use super::args::time::{self, OffsetQuery};
 use super::connection::{ServerArgs, partitions};
 use super::output::print_line;
-use crate::client::{Client, Error};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -55,12 +56,11 @@ struct OffsetJson<'a> {
 
 pub fn run(args: &OffsetsArgs) -> Result<(), Failure> {
     let time = args.time.to_wire();
-    let mut client = args.server.connect_raw()?;
-    partitions::selected(&mut client, &args.topic, args.partition)?.each(
-        &mut client,
-        |client, partition| match args.epoch {
-            Some(epoch) => epoch_end(client, &args.topic, partition, epoch),
-            None => by_time(client, &args.topic, partition, time),
+    let client = args.server.connect()?;
+    partitions::selected(&client, &args.topic, args.partition)?.each(
+        |partition| match args.epoch {
+            Some(epoch) => epoch_end(&client, &args.topic, partition, epoch),
+            None => by_time(&client, &args.topic, partition, time),
         },
         |_, found| {
             print_line(&if args.json { serde_json::to_string(&found)? } else { text(&found) })
@@ -69,7 +69,7 @@ pub fn run(args: &OffsetsArgs) -> Result<(), Failure> {
 }
 
 fn by_time<'a>(
-    client: &mut Client,
+    client: &Client,
     topic: &'a str,
     partition: u32,
     time: i64,
@@ -85,7 +85,7 @@ fn by_time<'a>(
 }
 
 fn epoch_end<'a>(
-    client: &mut Client,
+    client: &Client,
     topic: &'a str,
     partition: u32,
     epoch: i32,

@@ -6,13 +6,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::Stats;
 use serde::Serialize;
 
 use super::Failure;
 use super::connection::{ServerArgs, failed};
 use super::output::latency::{LatencySummary, TAIL_SAMPLES_MIN, missing_percentiles};
 use super::output::{exit_on_hangup, print_line, render};
-use crate::client::admin;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -43,7 +43,7 @@ pub fn run(args: &StatsArgs) -> Result<(), Failure> {
     if args.watch.is_some() {
         exit_on_hangup(|| ())?;
     }
-    let mut before: Option<(Instant, admin::Stats)> = None;
+    let mut before: Option<(Instant, Stats)> = None;
     // Scripts look for a counter's row also while it is 0.
     let shows_zeros = !std::io::stdout().is_terminal();
     let info = client.info();
@@ -69,7 +69,7 @@ pub fn run(args: &StatsArgs) -> Result<(), Failure> {
     }
 }
 
-fn latencies(stats: &admin::Stats) -> Result<Vec<LatencySummary>, Failure> {
+fn latencies(stats: &Stats) -> Result<Vec<LatencySummary>, Failure> {
     let read = stats.histograms.iter().map(|export| {
         LatencySummary::read(&export.name, &export.unit, &export.data)
             .map_err(|error| Failure(format!("histogram {}: {error}", export.name)))
@@ -91,12 +91,12 @@ const DERIVED: [(&str, &str, &str); 9] = [
     ("fetch by splice, MB a second of its thread", "trial_bytes_splice", "trial_us_splice"),
 ];
 
-fn counter(stats: &admin::Stats, name: &str) -> Option<u64> {
+fn counter(stats: &Stats, name: &str) -> Option<u64> {
     stats.counters.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
 }
 
 /// The ratios whose counters both exist and whose denominator is not 0.
-fn derived(stats: &admin::Stats) -> impl Iterator<Item = (&'static str, u64, u64)> + '_ {
+fn derived(stats: &Stats) -> impl Iterator<Item = (&'static str, u64, u64)> + '_ {
     DERIVED.iter().filter_map(|(label, part, whole)| {
         let (part, whole) = (counter(stats, part)?, counter(stats, whole)?);
         (whole > 0).then_some((*label, part, whole))
@@ -114,11 +114,7 @@ struct Report<'a> {
     latencies: &'a [LatencySummary],
 }
 
-fn report<'a>(
-    stats: &'a admin::Stats,
-    latencies: &'a [LatencySummary],
-    server: &'a str,
-) -> Report<'a> {
+fn report<'a>(stats: &'a Stats, latencies: &'a [LatencySummary], server: &'a str) -> Report<'a> {
     Report {
         server,
         uptime_ms: stats.uptime_ms,
@@ -132,9 +128,9 @@ fn report<'a>(
 }
 
 fn text(
-    stats: &admin::Stats,
+    stats: &Stats,
     latencies: &[LatencySummary],
-    since: Option<(Duration, &admin::Stats)>,
+    since: Option<(Duration, &Stats)>,
     shows_zeros: bool,
 ) -> String {
     let uptime = Duration::from_secs(stats.uptime_ms / 1000);
@@ -166,8 +162,8 @@ fn text(
 }
 
 fn counters(
-    stats: &admin::Stats,
-    since: Option<(Duration, &admin::Stats)>,
+    stats: &Stats,
+    since: Option<(Duration, &Stats)>,
     shows_zeros: bool,
 ) -> comfy_table::Table {
     let shown = stats.counters.iter().filter(|(_, value)| shows_zeros || *value > 0);
@@ -190,9 +186,9 @@ fn counters(
 mod tests {
     use super::*;
 
-    fn stats(counters: &[(&str, u64)]) -> admin::Stats {
+    fn stats(counters: &[(&str, u64)]) -> Stats {
         let counters = counters.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
-        admin::Stats { uptime_ms: 61_000, shards: 2, counters, histograms: Vec::new() }
+        Stats { uptime_ms: 61_000, shards: 2, counters, histograms: Vec::new() }
     }
 
     #[test]

@@ -1,14 +1,9 @@
 //! Hostile frames make the server reserve no memory, and the most frequent messages are handled
 //! without any allocation.
 
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-
 use crate::counting::measured;
-use crate::support::fake;
 use proptest::collection::vec;
 use proptest::prelude::*;
-use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions};
 use ringlog_wire::protocol::fetch::{self, *};
 use ringlog_wire::protocol::frame::{FrameError, Scan, scan_request};
 use ringlog_wire::protocol::hello::*;
@@ -149,40 +144,4 @@ fn small_answers_allocate_nothing() {
         assert!(DeleteRecordsRequest::parse(&[0; 12]).is_ok());
     });
     assert_eq!(asked.calls, 0);
-}
-
-/// Once its buffers have grown, a producer allocates nothing more for records, batches and acks.
-#[test]
-fn a_producer_allocates_nothing_once_warm() {
-    let log = Arc::new(Mutex::new(fake::Log::default()));
-    let shared = Arc::clone(&log);
-    let address = fake::start(move |_, mut peer| {
-        while let Some((header, body)) = peer.next_after_hello() {
-            let mut log = shared.lock().unwrap();
-            log.serve(&mut peer, &header, &body);
-            log.bytes.clear(); // every batch begins an empty log
-        }
-    });
-    let mut client = Client::connect(&address, Options::default(), Backoff::default()).unwrap();
-    let options = ProducerOptions {
-        batch_bytes: 4096,
-        linger: Duration::from_secs(3600), // batches end by size, the same in both rounds
-        idempotent: false,                 // kept batches depend on how fast acks come
-        ..ProducerOptions::default()
-    };
-    let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-    let value = [7; 100];
-    let mut round = || {
-        let mut acked = 0;
-        for i in 0..5000 {
-            producer.send(Some(b"key"), Some(&value), &[], i).unwrap();
-            acked += producer.drain_acks().map(|ack| u64::from(ack.sent.records)).sum::<u64>();
-        }
-        producer.finish().unwrap();
-        acked + producer.drain_acks().map(|ack| u64::from(ack.sent.records)).sum::<u64>()
-    };
-    assert_eq!(round(), 5000);
-    let (acked, asked) = measured(round);
-    assert_eq!(acked, 5000);
-    assert_eq!(asked.calls, 0, "{} bytes at most", asked.peak_bytes);
 }

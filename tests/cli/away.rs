@@ -109,7 +109,7 @@ fn lines_without_a_key_go_to_the_partitions_that_take_them() {
 fn a_key_whose_partition_is_away_ends_the_run_and_says_how_to_go_on() {
     let mut disks = TwoDisks::without_the_second();
     let partition =
-        |key: u32| ringlog_client::raw::partition_for_key(key.to_string().as_bytes(), 4);
+        |key: u32| ringlog_client::internals::partition_for_key(key.to_string().as_bytes(), 4);
     let is_away = |key: &u32| disks.away.contains(&partition(*key));
     let here: Vec<u32> = (0..).filter(|key| !is_away(key)).take(5).collect();
     let away = (0..).find(is_away).expect("there is one");

@@ -58,7 +58,7 @@ fn ask(server: &Server, command: &str, input: Option<&Path>) -> String {
 /// Everything that a backup must keep: records, topic ids and settings, and group offsets.
 fn contents(server: &Server) -> Vec<String> {
     let mut all = vec![ask(server, "groups billing --json", None)];
-    let mut client = server.client();
+    let client = server.client();
     for (name, topic) in client.list_topics().unwrap() {
         if !name.starts_with("__") {
             let configs = client.describe_topic(&name).unwrap().configs;

@@ -7,7 +7,7 @@ use std::io::Read;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch;
 use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
 use ringlog_wire::types::AckLevel;
@@ -91,8 +91,7 @@ pub fn repeat_batch(server: &Server, home: &Path, topic: &str, later: usize) {
     let batches: Vec<_> = batch::scan(&bytes).collect();
     let batch = &batches[batches.len() - 1 - later];
     let as_sent = [&[0; 8], &batch.bytes[8..]].concat(); // the server gave it its offset
-    let mut client = Client::connect(server.address(), Options::default(), Backoff::default())
-        .expect("connects");
+    let client = Client::connect(server.address()).expect("connects");
     let place = client.partition(topic, 0).expect("the partition");
     let mut connection = client.open(place.shard).expect("a connection");
     let request =

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use ringlog::server::topics::FILE_NAME;
-use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_client::blocking::Client;
 use ringlog_wire::protocol::offsets::InitProducerResponse;
 use ringlog_wire::protocol::transactions::EndTransactionRequest;
 use serde_json::Value;
@@ -88,8 +88,7 @@ fn commit_the_open_transaction(server: &Server) {
         epoch: 0,
         commit: true,
     };
-    let mut client = Client::connect(server.address(), Options::default(), Backoff::default())
-        .expect("connects");
+    let client = Client::connect(server.address()).expect("connects");
     let mut connection = client.open(client.info().shard).expect("a connection");
     connection.call(&request).expect("its producer can commit it after an upgrade");
     let _: InitProducerResponse = connection.response().expect("the next epoch");

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use ringlog_client::raw::{Backoff, Client, Connection, Options};
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::Connection;
 use ringlog_wire::protocol::hello::{HelloRequest, HelloResponse};
 use serde_json::Value;
 
@@ -89,7 +90,7 @@ fn check(command: Command, home: &Path) {
     assert!(server.next_line().starts_with("kafka on 127.0.0.1:"), "kafka");
     assert!(server.next_line().starts_with("metrics on http://127.0.0.1:"), "metrics");
     let address = format!("127.0.0.1:{}", server.address().rsplit_once(':').expect("a port").1);
-    let client = Client::connect(&address, Options::default(), Backoff::default()).unwrap();
+    let client = Client::connect(&address).unwrap();
     let info = client.info();
     assert_eq!(info.engine, "syscall", "engine");
     assert_eq!(info.flush_policy, "each", "flush");
@@ -97,7 +98,7 @@ fn check(command: Command, home: &Path) {
     assert_eq!(info.limits.frame_bytes_max, 1 << 20, "frame-max");
     assert_eq!(info.limits.fetch_bytes_max, 2 << 20, "fetch-max");
     // A client keeps the address that it has dialled, so the server's own is read from its hello.
-    let mut connection = Connection::open(&address, &Options::default()).unwrap();
+    let mut connection = Connection::open(&address).unwrap();
     connection.call(&HelloRequest { client: "test", token: None }).unwrap();
     let hello: HelloResponse = connection.response().unwrap();
     assert_eq!(hello.shards[0].host, "localhost", "advertise");

@@ -6,13 +6,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
+use crate::support::one_shard::client;
+use crate::support::records::{send_all, values_in};
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::start;
-use ringlog_client::raw::{
-    Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
-    Transport,
-};
 use ringlog_engine::format::batch::Codec;
 use ringlog_wire::types::AckLevel;
 
@@ -31,11 +29,9 @@ fn hostile_bytes_never_stop_the_server_or_grow_it() {
             ..Flags::default()
         };
         let server = start(flags).unwrap();
-        let options = Options { transport: Transport::Blocking, ..Options::default() };
-        let address = server.addresses[0].to_string();
-        let mut admin = Client::connect(&address, options, Backoff::default()).unwrap();
+        let admin = client(&server);
         admin.create_topic("t", 1, &[]).unwrap();
-        produce(&mut admin, &values(50));
+        send_all(admin.producer("t"), 0, 1, values(50));
         let before = resident_kib();
         let mut prng = Random(engine as u64 + 1);
         let handle = admin.partition("t", 0).unwrap().handle;
@@ -53,7 +49,7 @@ fn hostile_bytes_never_stop_the_server_or_grow_it() {
         let grown = resident_kib().saturating_sub(before);
         assert!(grown < 64 << 10, "{engine:?}: grew by {grown} KiB");
         drop(held);
-        let held = consume(&mut admin);
+        let held = values_in(&admin, "t", 0);
         assert_eq!(held[..50], values(50)[..], "{engine:?}");
         assert!(held[50..].iter().all(|value| value.starts_with("hostile")), "{engine:?}");
         server.stop().unwrap();
@@ -116,27 +112,4 @@ fn resident_kib() -> u64 {
 
 fn values(count: usize) -> Vec<String> {
     (0..count).map(|n| format!("good-{n}")).collect()
-}
-
-fn produce(client: &mut Client, values: &[String]) {
-    let mut producer = Producer::new(client, "t", 0, ProducerOptions::default()).unwrap();
-    for value in values {
-        producer.send(None, Some(value.as_bytes()), &[], 1).unwrap();
-    }
-    producer.finish().unwrap();
-    assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
-}
-
-fn consume(client: &mut Client) -> Vec<String> {
-    let options = ConsumerOptions { max_wait: Duration::ZERO, ..ConsumerOptions::default() };
-    let mut consumer = Consumer::new(client, "t", 0, Start::Earliest, options).unwrap();
-    let mut values = Vec::new();
-    loop {
-        let mut take = |record: &ringlog_engine::format::record::Record<'_>| {
-            values.push(String::from_utf8_lossy(record.value.unwrap()).into_owned());
-        };
-        if consumer.poll_through(client, &mut take).unwrap().at_end() {
-            return values;
-        }
-    }
 }

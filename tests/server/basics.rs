@@ -6,23 +6,25 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::support::engines::{engines as allowed, flag_of};
+use crate::support::one_shard::client;
+use crate::support::records::{send_all, values_in};
 use clap::ValueEnum;
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
-use ringlog::server::{RunError, RunningServer, start};
-use ringlog_client::raw::{
-    Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
-    Transport,
-};
+use ringlog::server::{RunError, start};
+use ringlog_client::Record;
+use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch::Codec;
 use ringlog_wire::errors::ErrorCode;
+use ringlog_wire::protocol::Message;
 use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
 use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, Isolation, Parts};
 use ringlog_wire::protocol::frame::{Frame, Scan, scan_response};
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
-use ringlog_wire::protocol::offsets::{FlushRequest, special};
-use ringlog_wire::protocol::stats::flags;
-use ringlog_wire::types::AckLevel;
+use ringlog_wire::protocol::offsets::{
+    FlushRequest, ListOffsetsRequest, ListOffsetsResponse, special,
+};
+use ringlog_wire::types::{AckLevel, ShardId};
 
 fn engines() -> Vec<EngineFlag> {
     allowed().into_iter().map(flag_of).collect()
@@ -40,36 +42,11 @@ fn flags(dir: &Path, engine: EngineFlag, shards: u16) -> Flags {
     }
 }
 
-fn client(server: &RunningServer) -> Client {
-    let options = Options { transport: Transport::Blocking, ..Options::default() };
-    Client::connect(&server.addresses[0].to_string(), options, Backoff::default()).unwrap()
-}
-
-fn produce(client: &mut Client, topic: &str, partition: u32, codec: Codec, values: &[String]) {
-    let options = ProducerOptions { ack: AckLevel::Durable, codec, ..ProducerOptions::default() };
-    let mut producer = Producer::new(client, topic, partition, options).unwrap();
-    for value in values {
-        producer.send(Some(b"k"), Some(value.as_bytes()), &[], 1_700_000_000_000).unwrap();
-    }
-    producer.finish().unwrap();
-    for ack in producer.drain_acks() {
-        assert_eq!(ack.result.unwrap().level_met, AckLevel::Durable);
-    }
-}
-
-fn consume(client: &mut Client, topic: &str, partition: u32) -> Vec<String> {
-    let options = ConsumerOptions { max_wait: Duration::ZERO, ..ConsumerOptions::default() };
-    let mut consumer = Consumer::new(client, topic, partition, Start::Earliest, options).unwrap();
-    let mut values = Vec::new();
-    loop {
-        let polled = consumer
-            .poll_through(client, |record| {
-                values.push(String::from_utf8(record.value.unwrap_or_default().to_vec()).unwrap());
-            })
-            .unwrap();
-        if polled.at_end() {
-            return values;
-        }
+fn produce(client: &Client, topic: &str, partition: u32, codec: Codec, values: &[String]) {
+    let builder = client.producer(topic).acks(AckLevel::Durable).compression(codec);
+    let records = values.iter().map(|value| ("k", value));
+    for appended in send_all(builder, partition, 1_700_000_000_000, records) {
+        assert_eq!(appended.level, AckLevel::Durable);
     }
 }
 
@@ -86,7 +63,7 @@ fn what_goes_in_comes_out_again_after_a_restart_on_every_engine_and_path() {
         for path in FetchPathFlag::value_variants() {
             let flags = Flags { fetch_path: Some(*path), ..flags(dir.path(), engine, 2) };
             let server = start(flags).unwrap();
-            let mut client = client(&server);
+            let client = client(&server);
             if stops == 0 {
                 client
                     .create_topic("t", 2, &[("segment.bytes", "1100000"), ("retention.ms", "-1")])
@@ -94,11 +71,11 @@ fn what_goes_in_comes_out_again_after_a_restart_on_every_engine_and_path() {
             }
             for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
                 let more = values(1000, &format!("{engine:?}-{path:?}-{codec:?}"));
-                produce(&mut client, "t", 1, codec, &more);
+                produce(&client, "t", 1, codec, &more);
                 expected.extend(more);
             }
-            assert_eq!(consume(&mut client, "t", 1), expected, "{engine:?} {path:?}");
-            assert_eq!(consume(&mut client, "t", 0), Vec::<String>::new());
+            assert_eq!(values_in(&client, "t", 1), expected, "{engine:?} {path:?}");
+            assert_eq!(values_in(&client, "t", 0), Vec::<String>::new());
             server.stop().unwrap();
             assert!(dir.path().join(".kafka_cleanshutdown").exists(), "{engine:?} {path:?}");
             stops += 1;
@@ -111,14 +88,14 @@ fn two_shards_both_work_and_no_request_crosses() {
     for engine in engines() {
         let dir = tempfile::tempdir().unwrap();
         let server = start(flags(dir.path(), engine, 2)).unwrap();
-        let mut client = client(&server);
+        let client = client(&server);
         client.create_topic("t", 2, &[]).unwrap();
         let shards: Vec<_> =
             (0..2).map(|partition| client.partition("t", partition).unwrap().shard).collect();
         assert_ne!(shards[0], shards[1], "neighbours live on different shards");
         for partition in 0..2 {
-            produce(&mut client, "t", partition, Codec::None, &values(500, "v"));
-            assert_eq!(consume(&mut client, "t", partition), values(500, "v"));
+            produce(&client, "t", partition, Codec::None, &values(500, "v"));
+            assert_eq!(values_in(&client, "t", partition), values(500, "v"));
         }
         // The wrong shard refuses the request and names the right one.
         let owner = client.partition("t", 0).unwrap();
@@ -141,33 +118,13 @@ fn two_shards_both_work_and_no_request_crosses() {
         let refused = socket.frame();
         assert!(refused.ends_with(&right_one), "{refused:?}");
         // Each shard has the records of its own partition and no others.
-        for (shard, address) in server.addresses.iter().enumerate() {
-            let mut one = Client::connect(
-                &address.to_string(),
-                Options { transport: Transport::Blocking, ..Options::default() },
-                Backoff::default(),
-            )
-            .unwrap();
-            let mut connection = one.open(ringlog_wire::types::ShardId(shard as u16)).unwrap();
-            let request = ringlog_wire::protocol::stats::StatsRequest {
-                flags: flags::COUNTERS | flags::THIS_SHARD,
-                partitions_max: None,
-            };
-            let records = stat(&mut connection, &request, "records");
+        for shard in 0..2 {
+            let counters = client.stats_of(ShardId(shard)).unwrap().counters;
+            let records = counters.iter().find(|(name, _)| name == "records").unwrap().1;
             assert_eq!(records, 500, "{engine:?} shard {shard}");
         }
         server.stop().unwrap();
     }
-}
-
-fn stat(
-    connection: &mut ringlog_client::raw::Connection,
-    request: &ringlog_wire::protocol::stats::StatsRequest,
-    name: &str,
-) -> u64 {
-    connection.call(request).unwrap();
-    let stats: ringlog_wire::protocol::stats::StatsResponse<'_> = connection.response().unwrap();
-    stats.counters.iter().find(|counter| counter.name == name).unwrap().value
 }
 
 /// A second server on the same directory refuses to start, and names the directory and the process
@@ -194,7 +151,7 @@ fn illegal_topic_names_are_refused_and_create_nothing() {
     for engine in engines() {
         let dir = tempfile::tempdir().unwrap();
         let server = start(flags(dir.path(), engine, 1)).unwrap();
-        let mut client = client(&server);
+        let client = client(&server);
         let before = std::fs::read_dir(dir.path()).unwrap().count();
         let long = "a".repeat(250);
         for name in ["../../../x", "a/b", ".", "..", "", &long, "a\0b", "%2e%2e", "a b"] {
@@ -207,7 +164,7 @@ fn illegal_topic_names_are_refused_and_create_nothing() {
                 assert_eq!(code, Some(ErrorCode::InvalidTopicException), "{name:?}: {error}");
             }
         }
-        let mut connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
+        let mut connection = client.open(ShardId(0)).unwrap();
         connection.call(&MetadataRequest::Names(vec!["a/b"])).unwrap();
         let metadata: MetadataResponse<'_> = connection.response().unwrap();
         assert_eq!(metadata.topics[0].error, ErrorCode::InvalidTopicException.code());
@@ -221,9 +178,9 @@ fn a_deleted_topics_handle_is_refused_and_its_name_can_be_used_again() {
     for engine in engines() {
         let dir = tempfile::tempdir().unwrap();
         let server = start(flags(dir.path(), engine, 1)).unwrap();
-        let mut admin = client(&server);
+        let admin = client(&server);
         admin.create_topic("t", 1, &[]).unwrap();
-        produce(&mut admin, "t", 0, Codec::None, &values(10, "old"));
+        produce(&admin, "t", 0, Codec::None, &values(10, "old"));
         let old = admin.partition("t", 0).unwrap().handle;
         admin.delete_topic("t").unwrap();
         assert!(!dir.path().join("t-0").exists());
@@ -231,8 +188,8 @@ fn a_deleted_topics_handle_is_refused_and_its_name_can_be_used_again() {
         let mut socket = Raw::connect(server.addresses[0]);
         socket.request(&FlushRequest { handle: old });
         assert_eq!(socket.response().error, ErrorCode::StaleHandle.code());
-        let mut fresh = client(&server);
-        assert_eq!(consume(&mut fresh, "t", 0), Vec::<String>::new());
+        let fresh = client(&server);
+        assert_eq!(values_in(&fresh, "t", 0), Vec::<String>::new());
         server.stop().unwrap();
     }
 }
@@ -251,9 +208,9 @@ fn a_log_of_an_old_format_is_served_and_goes_on() {
         std::fs::copy(golden.join("magic1-lz4-0").join(log), dir.path().join("t-0").join(log))
             .unwrap();
         let server = start(flags(dir.path(), engine, 1)).unwrap();
-        let mut client = client(&server);
-        produce(&mut client, "t", 0, Codec::Zstd, &values(10, "new"));
-        let read = consume(&mut client, "t", 0);
+        let client = client(&server);
+        produce(&client, "t", 0, Codec::Zstd, &values(10, "new"));
+        let read = values_in(&client, "t", 0);
         assert_eq!(read.len(), 51 + 10, "{engine:?}");
         assert_eq!(read[0], "value number 0 of set 0 ");
         assert_eq!(read[51..], values(10, "new"));
@@ -268,15 +225,15 @@ fn offsets_answer_by_special_and_by_time() {
     for engine in engines() {
         let dir = tempfile::tempdir().unwrap();
         let server = start(flags(dir.path(), engine, 1)).unwrap();
-        let mut client = client(&server);
+        let client = client(&server);
         client.create_topic("t", 1, &[]).unwrap();
-        let options = ProducerOptions { codec: Codec::Zstd, ..ProducerOptions::default() };
-        let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
+        let builder = client.producer("t").compression(Codec::Zstd);
+        let mut producer = builder.linger(Duration::from_secs(3600)).open().unwrap();
         for time in 1..=20 {
-            producer.send(None, Some(b"v"), &[], time).unwrap();
+            drop(producer.queue(Record::new("v").timestamp_ms(time)).unwrap());
         }
-        producer.finish().unwrap();
-        let mut at = |time| client.list_offsets("t", 0, time).unwrap();
+        producer.flush().unwrap();
+        let at = |time| client.list_offsets("t", 0, time).unwrap();
         // This offset is inside a compressed batch.
         assert_eq!(at(13), (12, 13));
         assert_eq!(at(special::EARLIEST).0, 0);
@@ -287,8 +244,11 @@ fn offsets_answer_by_special_and_by_time() {
         assert_eq!(at(special::LATEST_TIERED), (-1, -1));
         let error = client.list_offsets("t", 0, -6).unwrap_err().to_string();
         assert!(error.contains("-1 to -5"), "{error}");
-        let committed = Isolation::ReadCommitted;
-        let found = client.find_offset("t", 0, special::LATEST, committed).unwrap();
+        let (handle, isolation) =
+            (client.partition("t", 0).unwrap().handle, Isolation::ReadCommitted);
+        let request = ListOffsetsRequest { handle, timestamp: special::LATEST, isolation };
+        let found =
+            ListOffsetsResponse::parse(&client.call(ShardId(0), &request).unwrap()).unwrap();
         assert_eq!((found.offset, found.leader_epoch), (20, 0));
         server.stop().unwrap();
     }

@@ -6,8 +6,10 @@ use std::path::Path;
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::{RunningServer, start};
-use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
 use ringlog_wire::types::AckLevel;
+
+use crate::support::one_shard::client;
+use crate::support::records::send_all;
 
 fn serve(dirs: &[&Path]) -> RunningServer {
     let flags = Flags {
@@ -22,30 +24,21 @@ fn serve(dirs: &[&Path]) -> RunningServer {
     start(flags).unwrap()
 }
 
-fn client(server: &RunningServer) -> Client {
-    let options = Options { transport: Transport::Blocking, ..Options::default() };
-    Client::connect(&server.addresses[0].to_string(), options, Backoff::default()).unwrap()
-}
-
-fn produce(client: &mut Client, partition: u32, records: usize) {
-    let options = ProducerOptions { ack: AckLevel::Durable, ..ProducerOptions::default() };
-    let mut producer = Producer::new(client, "t", partition, options).unwrap();
-    for _ in 0..records {
-        producer.send(None, Some(b"a value"), &[], 1_700_000_000_000).unwrap();
-    }
-    producer.finish().unwrap();
-    assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
-}
-
 #[test]
 fn two_directories_share_the_partitions_and_a_restart_finds_them() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let dirs = [one.path(), two.path()];
     let server = serve(&dirs);
-    let mut asking = client(&server);
+    let asking = client(&server);
     asking.create_topic("t", 4, &[]).unwrap();
     for partition in 0..4 {
-        produce(&mut asking, partition, 10 + partition as usize);
+        let values = vec!["a value"; 10 + partition as usize];
+        send_all(
+            asking.producer("t").acks(AckLevel::Durable),
+            partition,
+            1_700_000_000_000,
+            values,
+        );
     }
     server.stop().unwrap();
     for (dir, here) in dirs.iter().zip([["t-0", "t-2"], ["t-1", "t-3"]]) {
@@ -57,7 +50,7 @@ fn two_directories_share_the_partitions_and_a_restart_finds_them() {
         }
     }
     let server = serve(&dirs);
-    let mut asking = client(&server);
+    let asking = client(&server);
     let told = asking.describe_log_dirs(&[]).unwrap();
     let held = |at: usize| told[at].partitions.iter().map(|one| one.index).collect::<Vec<_>>();
     assert_eq!((held(0), held(1)), (vec![0, 2], vec![1, 3]));

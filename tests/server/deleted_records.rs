@@ -6,10 +6,11 @@ use std::path::Path;
 use crate::support::confine::with_open_files;
 use crate::support::engines::engines;
 use crate::support::process::Server;
-use ringlog_client::raw::{Client, Error, Producer, ProducerOptions};
+use crate::support::records::send_all;
+use ringlog_client::Error;
+use ringlog_client::blocking::Client;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::offsets::special;
-use ringlog_wire::protocol::stats::flags;
 use ringlog_wire::types::AckLevel;
 
 fn serve(dir: &Path, engine: &str, nofile: u32) -> Server {
@@ -23,28 +24,14 @@ fn serve(dir: &Path, engine: &str, nofile: u32) -> Server {
     server
 }
 
-fn produce(client: &mut Client, topic: &str, partition: u32, count: u32) {
-    let options = ProducerOptions {
-        ack: AckLevel::Durable,
-        batch_bytes: 4 << 10,
-        ..ProducerOptions::default()
-    };
-    let mut producer = Producer::new(client, topic, partition, options).expect("a producer");
-    for number in 0..count {
-        let value = format!("{number:0100}");
-        producer.send(None, Some(value.as_bytes()), &[], 1_700_000_000_000).expect("sent");
-    }
-    producer.finish().expect("acked");
-    for ack in producer.drain_acks() {
-        ack.result.expect("acked");
-    }
+fn produce(client: &Client, topic: &str, partition: u32, count: u32) {
+    let builder = client.producer(topic).acks(AckLevel::Durable).batch_bytes(4 << 10);
+    let values = (0..count).map(|number| format!("{number:0100}"));
+    send_all(builder, partition, 1_700_000_000_000, values);
 }
 
 fn code<T: std::fmt::Debug>(result: Result<T, Error>) -> Option<ErrorCode> {
-    match result.expect_err("refused") {
-        Error::Server(error) => error.code(),
-        other => panic!("{other}"),
-    }
+    result.expect_err("refused").server_code()
 }
 
 #[test]
@@ -52,28 +39,28 @@ fn deleted_records_stay_deleted_and_rolls_give_the_new_base() {
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = serve(dir.path(), engine, 1024);
-        let mut client = server.client();
+        let client = server.client();
         client.create_topic("t", 1, &[("retention.ms", "-1")]).expect("made");
         client.create_topic("c", 1, &[("cleanup.policy", "compact")]).expect("made");
-        produce(&mut client, "t", 0, 1000);
-        assert_eq!(client.roll("t", 0).expect("rolled").get(), 1000);
-        assert_eq!(client.roll("t", 0).expect("empty, so it stays").get(), 1000);
-        assert_eq!(client.delete_records("t", 0, 500).expect("deleted").get(), 500);
-        assert_eq!(client.delete_records("t", 0, 400).expect("never down").get(), 500);
+        produce(&client, "t", 0, 1000);
+        assert_eq!(client.roll("t", 0).expect("rolled"), 1000);
+        assert_eq!(client.roll("t", 0).expect("empty, so it stays"), 1000);
+        assert_eq!(client.delete_records("t", 0, 500).expect("deleted"), 500);
+        assert_eq!(client.delete_records("t", 0, 400).expect("never down"), 500);
         let beyond = client.delete_records("t", 0, 1001);
         assert_eq!(code(beyond), Some(ErrorCode::OffsetOutOfRange), "{engine}");
         let compacted = client.delete_records("c", 0, 0);
         assert_eq!(code(compacted), Some(ErrorCode::PolicyViolation), "{engine}");
         drop(server);
         let server = serve(dir.path(), engine, 1024);
-        let mut client = server.client();
+        let client = server.client();
         let earliest = client.list_offsets("t", 0, special::EARLIEST).expect("answered");
         assert_eq!(earliest.0, 500, "{engine}");
-        assert_eq!(client.delete_records("t", 0, -1).expect("all of it").get(), 1000);
+        assert_eq!(client.delete_records("t", 0, -1).expect("all of it"), 1000);
         drop(server);
         let server = serve(dir.path(), engine, 1024);
-        let mut client = server.client();
-        produce(&mut client, "t", 0, 1);
+        let client = server.client();
+        produce(&client, "t", 0, 1);
         let latest = client.list_offsets("t", 0, special::LATEST).expect("answered");
         assert_eq!(latest.0, 1001, "{engine}: the next record got the next offset");
     }
@@ -86,25 +73,25 @@ fn many_partitions_are_served_with_few_descriptors() {
     for engine in engines() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = serve(dir.path(), engine, LIMIT);
-        let mut client = server.client();
+        let client = server.client();
         client.create_topic("t", PARTITIONS, &[("retention.ms", "-1")]).expect("made");
         for _ in 0..2 {
             for partition in 0..PARTITIONS {
                 // Each partition gets several segments.
-                produce(&mut client, "t", partition, 300);
+                produce(&client, "t", partition, 300);
             }
         }
         assert!(server.descriptors() < LIMIT as usize, "{engine}: {}", server.descriptors());
         drop(server);
         // All partitions work again after a start that has to recover them.
         let server = serve(dir.path(), engine, LIMIT);
-        let mut client = server.client();
+        let client = server.client();
         for partition in 0..PARTITIONS {
             let found = client.list_offsets("t", partition, 1_700_000_000_000).expect("found");
             assert_eq!(found.0, 0, "{engine} {partition}");
-            produce(&mut client, "t", partition, 1);
+            produce(&client, "t", partition, 1);
         }
-        let stats = client.stats(flags::COUNTERS).expect("answered");
+        let stats = client.stats().expect("answered");
         let open = stats.counters.iter().find(|(name, _)| name == "files_open").expect("counted");
         assert!(open.1 < u64::from(LIMIT), "{engine}: {} files", open.1);
     }
@@ -117,7 +104,7 @@ fn many_idle_partitions_stop_clean_within_few_descriptors() {
         let dir = tempfile::tempdir().expect("a directory");
         let server = serve(dir.path(), engine, LIMIT);
         server.client().create_topic("t", 400, &[("retention.ms", "-1")]).expect("made");
-        produce(&mut server.client(), "t", 7, 300);
+        produce(&server.client(), "t", 7, 300);
         server.terminate();
         let marker = dir.path().join("data/.kafka_cleanshutdown");
         assert!(marker.exists(), "{engine}: the stop was not clean");

@@ -6,19 +6,15 @@ use std::process::Command;
 use crate::support::confine;
 use crate::support::engines;
 use crate::support::process::{Server, output_of, ringlog};
+use crate::support::records::send_all;
 use crate::support::wait::wait_until;
-use ringlog_client::raw::{Producer, ProducerOptions};
 use ringlog_wire::types::AckLevel;
 
 /// Checks that a record that was acked as durable can be read.
 fn serves(server: &Server) {
-    let mut client = server.client();
+    let client = server.client();
     client.create_topic("t", 1, &[]).unwrap();
-    let options = ProducerOptions { ack: AckLevel::Durable, ..ProducerOptions::default() };
-    let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-    producer.send(None, Some(b"value"), &[], 1).unwrap();
-    producer.finish().unwrap();
-    assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
+    send_all(client.producer("t").acks(AckLevel::Durable), 0, 1, ["value"]);
     let consumed = ringlog(&["consume", "t", "--server", &server.addresses[0]]).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&consumed.stdout), "value\n", "{}", output_of(&consumed));
 }
@@ -151,7 +147,7 @@ fn the_engine_is_one_setting_and_the_server_says_which_it_chose() {
             let lines = [server.lines(" DEBUG engine "), server.lines("  WARN engine ")].concat();
             let [line] = &lines[..] else { panic!("{way} {engine}: {lines:#?}") };
             assert!(line.contains(why), "{way} {engine}: {line}");
-            let mut client = server.client();
+            let client = server.client();
             let connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
             let running = connection.info().engine.clone();
             assert!(engine == "auto" || running == engine, "{way} {engine}: {running}");
@@ -177,7 +173,7 @@ fn the_promise_of_an_ack_is_stated_everywhere() {
         let server = Server::start(&dir.path().join("data"), 1, args, |_| {});
         let lines = server.lines(&format!("flush policy {policy}: "));
         assert!(lines.iter().all(|line| line.contains(promise)) && !lines.is_empty(), "{lines:#?}");
-        let mut client = server.client();
+        let client = server.client();
         let connection = client.open(ringlog_wire::types::ShardId(0)).unwrap();
         assert_eq!(connection.info().flush_policy, policy);
         assert!(connection.info().promise.contains(promise), "{}", connection.info().promise);
@@ -191,10 +187,9 @@ fn an_idle_server_counts_the_time_that_it_sleeps() {
     for engine in engines::engines() {
         let dir = tempfile::tempdir().unwrap();
         let server = Server::start(&dir.path().join("data"), 1, &["--engine", engine], |_| {});
-        let mut client = server.client();
-        let mut idle = || {
-            let counters =
-                client.stats(ringlog_wire::protocol::stats::flags::COUNTERS).unwrap().counters;
+        let client = server.client();
+        let idle = || {
+            let counters = client.stats().unwrap().counters;
             counters.iter().find(|(name, _)| name == "idle_us").unwrap().1
         };
         let before = idle();
@@ -217,20 +212,14 @@ fn memory_and_descriptors_hardly_grow_with_sealed_segments() {
     let data = dir.path().join("data");
     let args = ["--flush", "os", "--segment-bytes", "16KiB"];
     let server = Server::start(&data, 1, &args, |_| {});
-    let mut client = server.client();
+    let client = server.client();
     client.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
     let segments = || {
         let names = std::fs::read_dir(data.join("t-0")).unwrap().flatten();
         names.filter(|entry| entry.path().extension().is_some_and(|kind| kind == "log")).count()
     };
-    let mut produce = |rounds: usize| {
-        let options = ProducerOptions { batch_bytes: 12 << 10, ..ProducerOptions::default() };
-        let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-        for _ in 0..rounds {
-            producer.send(None, Some(&[7; 10_000]), &[], 1).unwrap();
-        }
-        producer.finish().unwrap();
-        assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
+    let produce = |rounds: usize| {
+        send_all(client.producer("t").batch_bytes(12 << 10), 0, 1, vec![&[7; 10_000]; rounds]);
     };
     // Rolled segments are sealed and their files closed in the background.
     let settled = |few: usize| {

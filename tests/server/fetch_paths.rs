@@ -10,12 +10,13 @@ use crate::support::engines::{engines, flag_of};
 use crate::support::log_capture::warnings;
 use crate::support::needs;
 use crate::support::one_shard::{client, flags_for};
+use crate::support::records::send_all;
 use crate::support::simulated::on_ext4;
 use crate::support::wait::wait_until;
 use clap::ValueEnum;
 use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags, IoFlag};
 use ringlog::server::{RunningServer, start};
-use ringlog_client::raw::{Client, Producer, ProducerOptions};
+use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch;
 use ringlog_engine::io::Io;
 use ringlog_engine::io::blocking::BlockingFs;
@@ -25,7 +26,6 @@ use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
 use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog_wire::protocol::frame::{Scan, scan_response};
-use ringlog_wire::protocol::stats::flags;
 use ringlog_wire::types::{Handle, ShardId};
 
 const VALUES: usize = 60;
@@ -33,21 +33,17 @@ const VALUE_BYTES: usize = 100_000;
 
 /// Produces some megabytes into several segments. Returns the bytes of all batches, one after the
 /// other.
-fn fill(client: &mut Client, dir: &Path) -> Vec<u8> {
+fn fill(client: &Client, dir: &Path) -> Vec<u8> {
     fill_with(client, dir, VALUE_BYTES)
 }
 
 /// A segment takes about twenty values.
-fn fill_with(client: &mut Client, dir: &Path, value_bytes: usize) -> Vec<u8> {
+fn fill_with(client: &Client, dir: &Path, value_bytes: usize) -> Vec<u8> {
     let segment_bytes = (20 * value_bytes).to_string();
     let settings = [("segment.bytes", segment_bytes.as_str()), ("retention.ms", "-1")];
     client.create_topic("t", 1, &settings).unwrap();
-    let mut producer = Producer::new(client, "t", 0, ProducerOptions::default()).unwrap();
-    for n in 0..VALUES {
-        let value: Vec<u8> = (0..value_bytes - n).map(|at| (at % 251 + n) as u8).collect();
-        producer.send(None, Some(&value), &[], 1_700_000_000_000).unwrap();
-    }
-    producer.finish().unwrap();
+    let value = |n| Vec::from_iter((0..value_bytes - n).map(|at| (at % 251 + n) as u8));
+    send_all(client.producer("t"), 0, 1_700_000_000_000, (0..VALUES).map(value));
     client.flush("t", 0).unwrap();
     let files: Vec<_> = logs(dir).iter().map(|log| std::fs::read(log).unwrap()).collect();
     files.iter().flat_map(|file| batch::scan(file).flat_map(|found| found.bytes)).copied().collect()
@@ -88,7 +84,7 @@ fn part(handle: Handle, offset: i64, max_bytes: u32) -> FetchPart {
 }
 
 /// Reads the whole log, fetch by fetch, and compares every reply with the files.
-fn read_all(client: &mut Client, handle: Handle, max: u32, files: &[u8], what: &str) {
+fn read_all(client: &Client, handle: Handle, max: u32, files: &[u8], what: &str) {
     let mut connection = client.open(ShardId(0)).unwrap();
     let (mut offset, mut pos) = (0, 0);
     while pos < files.len() {
@@ -133,8 +129,8 @@ fn read_slowly(mut stream: TcpStream, files: &[u8], what: &str) {
     }
 }
 
-fn counter(client: &mut Client, name: &str) -> u64 {
-    let stats = client.stats(flags::COUNTERS).unwrap();
+fn counter(client: &Client, name: &str) -> u64 {
+    let stats = client.stats().unwrap();
     stats.counters.iter().find(|(known, _)| known == name).expect(name).1
 }
 
@@ -151,14 +147,14 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
             };
             let flags = flags_for(dir.path(), flag_of(engine), *path);
             let server = start(Flags { cold_reads: Some(cold_reads), ..flags }).unwrap();
-            let mut client = client(&server);
-            let files = fill(&mut client, dir.path());
+            let client = client(&server);
+            let files = fill(&client, dir.path());
             let handle = client.partition("t", 0).unwrap().handle;
             let what = format!("{engine} {path:?}");
-            read_all(&mut client, handle, 1 << 20, &files, &what);
+            read_all(&client, handle, 1 << 20, &files, &what);
             for max in [100, 300_000, 8 << 20] {
                 evict_from_page_cache(dir.path());
-                read_all(&mut client, handle, max, &files, &format!("{what}, cold, {max}"));
+                read_all(&client, handle, max, &files, &format!("{what}, cold, {max}"));
             }
             evict_from_page_cache(dir.path());
             for _ in 0..3 {
@@ -172,8 +168,8 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
                 FetchPathFlag::Auto | FetchPathFlag::Sendfile => "fetch_bytes_sendfile",
                 FetchPathFlag::Splice => "fetch_bytes_splice",
             };
-            assert!(counter(&mut client, used) > 1 << 20, "{what}");
-            let by_reference = counter(&mut client, "io_by_reference");
+            assert!(counter(&client, used) > 1 << 20, "{what}");
+            let by_reference = counter(&client, "io_by_reference");
             let wanted = engine == "uring" && *path == FetchPathFlag::SendZc;
             assert_eq!(by_reference > 0, wanted, "{what}");
             server.stop().unwrap();
@@ -202,13 +198,9 @@ fn a_lagging_consumer_is_read_ahead_of() {
         let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         let server =
             start(flags_for(dir.path(), flag_of(engine), FetchPathFlag::Sendfile)).unwrap();
-        let mut client = client(&server);
+        let client = client(&server);
         client.create_topic("t", 1, &[]).unwrap();
-        let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
-        for _ in 0..200 {
-            producer.send(None, Some(&[7; VALUE_BYTES]), &[], 1_700_000_000_000).unwrap();
-            producer.finish().unwrap();
-        }
+        send_all(client.producer("t"), 0, 1_700_000_000_000, [&[7; VALUE_BYTES]; 200]);
         evict_from_page_cache(dir.path());
         let handle = client.partition("t", 0).unwrap().handle;
         let mut connection = client.open(ShardId(0)).unwrap();
@@ -238,11 +230,11 @@ fn direct_io_gives_the_files_bytes_from_its_cache_and_from_the_disk() {
         let (flags, mut files) = (Flags { io: Some(IoFlag::Direct), ..flags }, None);
         for max in [1 << 20, 100, 300_000, 8 << 20] {
             let server = start(flags.clone()).unwrap();
-            let mut client = client(&server);
-            let files = files.get_or_insert_with(|| fill(&mut client, dir.path()));
+            let client = client(&server);
+            let files = files.get_or_insert_with(|| fill(&client, dir.path()));
             let (handle, what) =
                 (client.partition("t", 0).unwrap().handle, format!("{engine} {max}"));
-            (0..2).for_each(|_| read_all(&mut client, handle, max, files, &what));
+            (0..2).for_each(|_| read_all(&client, handle, max, files, &what));
             read_slowly(raw_fetch(&server, handle), files, &what);
             server.stop().unwrap();
         }
@@ -271,19 +263,16 @@ fn direct_io_bypasses_the_page_cache_after_a_compaction_too() {
         ..flags_for(dir.path(), EngineFlag::Auto, FetchPathFlag::Sendfile)
     };
     let server = start(flags).unwrap();
-    let mut client = client(&server);
+    let client = client(&server);
     let settings = [("cleanup.policy", "compact"), ("segment.bytes", "250000")];
     client.create_topic("t", 1, &settings).unwrap();
-    let mut producer = Producer::new(&mut client, "t", 0, ProducerOptions::default()).unwrap();
-    for key in [1, 1, 2] {
-        producer.send(Some(&[key]), Some(&[7; VALUE_BYTES]), &[], 1_700_000_000_000).unwrap();
-        producer.finish().unwrap();
-    }
-    wait_until("a compaction", || counter(&mut client, "compaction_records_removed") == 1);
+    let records = [1, 1, 2].map(|key| ([key], &[7; VALUE_BYTES]));
+    send_all(client.producer("t"), 0, 1_700_000_000_000, records);
+    wait_until("a compaction", || counter(&client, "compaction_records_removed") == 1);
     let handle = client.partition("t", 0).unwrap().handle;
     client.open(ShardId(0)).unwrap().call(&ask(&[part(handle, 0, 1 << 20)], 1 << 20)).unwrap();
-    assert!(counter(&mut client, "fetch_bytes") > VALUE_BYTES as u64);
-    assert_eq!(counter(&mut client, "fetch_bytes_sendfile"), 0);
+    assert!(counter(&client, "fetch_bytes") > VALUE_BYTES as u64);
+    assert_eq!(counter(&client, "fetch_bytes_sendfile"), 0);
     server.stop().unwrap();
 }
 
@@ -300,13 +289,13 @@ fn cold_reads_that_spare_the_cache_leave_next_to_nothing_in_it() {
             let flags = flags_for(dir.path(), flag_of(engine), path);
             let cold_reads = Some(ColdReadsFlag::Dontcache);
             let server = start(Flags { cold_reads, ..flags }).unwrap();
-            let mut client = client(&server);
-            let files = fill(&mut client, dir.path());
+            let client = client(&server);
+            let files = fill(&client, dir.path());
             let handle = client.partition("t", 0).unwrap().handle;
             for max in [100, 300_000, 1 << 20, 8 << 20] {
                 let what = format!("{engine} {path:?}, {max}");
                 evict_from_page_cache(dir.path());
-                read_all(&mut client, handle, max, &files, &what);
+                read_all(&client, handle, max, &files, &what);
                 let left = cached_bytes(dir.path());
                 assert!(left < files.len() / 20, "{what}: {left} of {} bytes stay", files.len());
             }
@@ -324,8 +313,8 @@ fn cold_reads_that_spare_the_cache_read_ahead_and_drop_only_what_they_have_loade
         let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         let flags = flags_for(dir.path(), flag_of(engine), FetchPathFlag::Auto);
         let server = start(Flags { cold_reads: Some(ColdReadsFlag::Dontcache), ..flags }).unwrap();
-        let mut client = client(&server);
-        let files = fill_with(&mut client, dir.path(), 900_000);
+        let client = client(&server);
+        let files = fill_with(&client, dir.path(), 900_000);
         let handle = client.partition("t", 0).unwrap().handle;
         evict_from_page_cache(dir.path());
         let mut connection = client.open(ShardId(0)).unwrap();
@@ -334,7 +323,7 @@ fn cold_reads_that_spare_the_cache_read_ahead_and_drop_only_what_they_have_loade
 
         evict_from_page_cache(dir.path());
         let hot = std::fs::read(&logs(dir.path())[1]).unwrap().len();
-        read_all(&mut client, handle, 1 << 20, &files, engine);
+        read_all(&client, handle, 1 << 20, &files, engine);
         let is_dropped = || cached_bytes(dir.path()) < hot + files.len() / 20;
         wait_until("what was read ahead is dropped", is_dropped);
         assert!(cached_bytes(dir.path()) >= hot * 9 / 10, "{engine}: the hot segment has gone");

@@ -2,6 +2,7 @@
 //! Every acked record is there, once and in order, and the log continues after it. Power cuts are
 //! tested in `tests/crash`.
 
+use std::collections::VecDeque;
 use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -9,18 +10,18 @@ use std::time::Duration;
 use crate::support::engines::engines;
 use crate::support::ports::free_address;
 use crate::support::process::Server;
+use crate::support::records::values_in;
 use crate::support::wait::wait_until;
-use ringlog_client::raw::{
-    Backoff, Client, Consumer, ConsumerOptions, Options, Producer, ProducerOptions, Start,
-    Transport,
-};
+use ringlog_client::Record;
+use ringlog_client::blocking::Client;
 use ringlog_wire::types::AckLevel;
 
 const ROUNDS: u64 = 5;
 const PARTITIONS: u32 = 2;
 const TOPIC: &str = "t";
-/// Records in each produce request.
-const BATCH_RECORDS: u64 = 10;
+/// A produce request has about ten records.
+const BATCH_BYTES: usize = 2_000;
+const UNACKED_RECORDS: usize = 160;
 
 /// A simple random number generator. The printed seed is enough to repeat a run.
 struct Random(u64);
@@ -39,11 +40,6 @@ fn serve(dir: &Path, listen: &str, (engine, more): (&str, &[&str])) -> Server {
     })
 }
 
-fn connect(address: &str) -> Result<Client, ringlog_client::raw::Error> {
-    let options = Options { transport: Transport::Blocking, ..Options::default() };
-    Client::connect(address, options, Backoff { attempts_max: 1, ..Backoff::default() })
-}
-
 fn value(partition: u32, number: u64) -> String {
     format!("p{partition} record {number} {}", "x".repeat(number as usize % 400))
 }
@@ -52,49 +48,34 @@ fn value(partition: u32, number: u64) -> String {
 /// last sent and the last acked record.
 fn produce_until_killed(address: String, partition: u32, next: u64) -> JoinHandle<(u64, u64)> {
     std::thread::spawn(move || {
-        let options = ProducerOptions {
-            ack: AckLevel::Durable,
-            idempotent: false,
-            ..ProducerOptions::default()
+        let open = |client: Client| {
+            let builder = client.producer(TOPIC).acks(AckLevel::Durable).idempotence(false);
+            builder.batch_bytes(BATCH_BYTES).open()
         };
-        let open = |mut client| Producer::new(&mut client, TOPIC, partition, options);
+        let connected = Client::builder().reconnect(Duration::ZERO).connect(&address);
         // The server died before the producer had started, so nothing was sent.
-        let Ok(mut producer) = connect(&address).and_then(open) else { return (next, next) };
-        let (mut sent, mut acked) = (next, next);
-        let mut alive = true;
-        while alive {
-            for _ in 0..BATCH_RECORDS {
+        let Ok(mut producer) = connected.and_then(open) else { return (next, next) };
+        let (mut sent, mut acked, mut deliveries) = (next, next, VecDeque::new());
+        loop {
+            while deliveries.len() < UNACKED_RECORDS {
                 let text = value(partition, sent);
-                alive &= producer.send(None, Some(text.as_bytes()), &[], 1_000).is_ok();
+                let record = Record::new(&text).partition(partition).timestamp_ms(1_000);
+                deliveries.push_back(producer.queue(record).expect("no error is fatal"));
                 sent += 1;
             }
-            alive &= producer.send_open().is_ok() && producer.poll(Duration::ZERO).is_ok();
-            for ack in producer.drain_acks() {
-                let met = ack.result.expect("a sound batch");
-                assert_eq!(met.level_met, AckLevel::Durable);
-                assert_eq!(met.base.unwrap().get() as u64, acked, "offsets go on without a gap");
-                acked += u64::from(ack.sent.records);
+            match producer.wait(deliveries.pop_front().unwrap()) {
+                Ok(appended) => {
+                    assert_eq!(appended.level, AckLevel::Durable);
+                    assert_eq!(appended.offset, Some(acked as i64), "offsets go on without a gap");
+                    acked += 1;
+                }
+                Err(error) => {
+                    assert_eq!(error.server_code(), None, "a valid batch was refused: {error}");
+                    return (sent, acked);
+                }
             }
         }
-        (sent, acked)
     })
-}
-
-fn held(client: &mut Client, partition: u32) -> Vec<String> {
-    let options = ConsumerOptions { max_wait: Duration::ZERO, ..ConsumerOptions::default() };
-    let mut consumer =
-        Consumer::new(client, TOPIC, partition, Start::Earliest, options).expect("a consumer");
-    let mut values = Vec::new();
-    loop {
-        let polled = consumer
-            .poll_through(client, |record| {
-                values.push(String::from_utf8_lossy(record.value.unwrap_or_default()).into_owned());
-            })
-            .expect("all of it can be read");
-        if polled.at_end() {
-            return values;
-        }
-    }
 }
 
 /// Kills the server once in each round. Afterwards each partition must have all records up to some
@@ -117,8 +98,8 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
     for round in 0..ROUNDS {
         let server = serve(&data, &address, flags);
         if round == 0 {
-            connect(server.address())
-                .expect("it serves")
+            server
+                .client()
                 .create_topic(TOPIC, PARTITIONS, &[("retention.ms", "-1")])
                 .expect("a topic");
         }
@@ -135,9 +116,9 @@ fn killed_again_and_again(flags: (&str, &[&str]), seed: u64) {
         let ended: Vec<_> = producers.into_iter().map(|one| one.join().expect("ends")).collect();
         // The server starts again at once, at the same address and over the same files.
         let server = serve(&data, &address, flags);
-        let mut client = connect(server.address()).expect("it serves");
+        let client = server.client();
         for (partition, &(sent, acked)) in (0..PARTITIONS).zip(&ended) {
-            let values = held(&mut client, partition);
+            let values = values_in(&client, TOPIC, partition);
             let count = values.len() as u64;
             assert!((acked..=sent).contains(&count), "{count} held; acked {acked}, sent {sent}");
             for (number, text) in (0..).zip(&values) {

@@ -7,9 +7,11 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
+use crate::support::one_shard::client;
+use crate::support::records::send_all;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::{RunError, RunningServer, start};
-use ringlog_client::raw::{Backoff, Client, Options, Producer, ProducerOptions, Transport};
+use ringlog_client::blocking::Client;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_wire::protocol::groups::GroupsFrame;
@@ -79,23 +81,16 @@ impl InProcessServer {
     }
 
     fn client(&self) -> Client {
-        let options = Options { transport: Transport::Blocking, ..Options::default() };
-        let address = self.running.as_ref().unwrap().addresses[0].to_string();
-        Client::connect(&address, options, Backoff::default()).unwrap()
+        client(self.running.as_ref().unwrap())
     }
 
     /// Produces to both partitions of a new topic. Each is on a shard of its own.
     fn produce(&self, records: usize) {
-        let mut client = self.client();
+        let client = self.client();
         client.create_topic("t", 2, &[]).unwrap();
         for partition in 0..2 {
-            let options = ProducerOptions { ack: AckLevel::Durable, ..ProducerOptions::default() };
-            let mut producer = Producer::new(&mut client, "t", partition, options).unwrap();
-            for _ in 0..records {
-                producer.send(None, Some(b"value"), &[], 1).unwrap();
-            }
-            producer.finish().unwrap();
-            assert!(producer.drain_acks().all(|ack| ack.result.is_ok()));
+            let builder = client.producer("t").acks(AckLevel::Durable);
+            send_all(builder, partition, 1, vec!["value"; records]);
         }
     }
 
@@ -243,7 +238,7 @@ fn a_group_without_members_has_a_lag_also_after_a_restart() {
 fn only_the_largest_lags_have_series_and_the_rest_are_counted() {
     let server = InProcessServer::start();
     server.produce(5);
-    let (topics, mut client): (Vec<_>, _) =
+    let (topics, client): (Vec<_>, _) =
         ((0..25).map(|n| format!("e{n}")).collect(), server.client());
     for topic in &topics {
         client.create_topic(topic, 1, &[]).unwrap();
@@ -342,7 +337,7 @@ fn the_page_says_what_is_wrong() {
 
     std::fs::write(dirs[1].join("log-start-offset-checkpoint"), "garbled").unwrap();
     let server = begin();
-    let mut client = server.client();
+    let client = server.client();
     for partition in 0..2 {
         let place = client.partition("t", partition).unwrap();
         let mut connection = client.open(place.shard).unwrap();

@@ -5,14 +5,11 @@ use std::process::Command;
 
 use crate::support::confine;
 use crate::support::process::Server;
-use ringlog_client::raw::{Client, Producer, ProducerOptions};
+use ringlog_client::blocking::Client;
+use ringlog_client::{Appended, Record, Result};
 
-fn produce(client: &mut Client, topic: &str, value: &[u8]) -> Result<(), String> {
-    let mut producer = Producer::new(client, topic, 0, ProducerOptions::default()).unwrap();
-    let sent = producer.send(None, Some(value), &[], 1).and_then(|()| producer.finish());
-    let acks = producer.drain_acks().map(|ack| ack.result.map_err(|error| error.to_string()));
-    acks.collect::<Result<Vec<_>, _>>()?;
-    sent.map_err(|error| error.to_string())
+fn produce(client: &Client, topic: &str, value: &[u8]) -> Result<Appended> {
+    client.producer(topic).open().unwrap().send(Record::new(value).timestamp_ms(1))
 }
 
 #[test]
@@ -41,17 +38,17 @@ fn a_limit_on_the_size_of_files_refuses_one_append_and_harms_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let short = |command: &mut Command| confine::with_file_size(command, 1 << 20);
     let server = Server::start(&dir.path().join("data"), 1, &[], short);
-    let mut client = server.client();
+    let client = server.client();
     client.create_topic("t", 1, &[]).unwrap();
     client.create_topic("other", 1, &[]).unwrap();
-    produce(&mut client, "t", &[7; 900 << 10]).unwrap();
-    let refused = produce(&mut client, "t", &[7; 900 << 10]).unwrap_err();
+    produce(&client, "t", &[7; 900 << 10]).unwrap();
+    let refused = produce(&client, "t", &[7; 900 << 10]).unwrap_err().to_string();
     assert!(refused.contains("ulimit -f"), "{refused}");
-    produce(&mut client, "other", b"x").unwrap();
+    produce(&client, "other", b"x").unwrap();
     // A moment later, the partition accepts a record that still fits.
     let fits = (0..100).any(|_| {
         std::thread::sleep(std::time::Duration::from_millis(100));
-        produce(&mut client, "t", b"x").is_ok()
+        produce(&client, "t", b"x").is_ok()
     });
     assert!(fits, "{}", server.log_text());
     assert!(!server.lines("WARN").is_empty(), "the limit is told at the start");

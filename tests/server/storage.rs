@@ -5,7 +5,7 @@ use std::io::IoSliceMut;
 use std::path::Path;
 use std::process::Command;
 
-use ringlog_client::raw::{Producer, ProducerOptions};
+use ringlog_client::Record;
 use ringlog_wire::types::{AckLevel, ShardId};
 use rustix::io::{ReadWriteFlags, preadv2};
 
@@ -14,11 +14,8 @@ use crate::support::wait::wait_until;
 use crate::support::{confine, engines, needs};
 
 fn append(server: &Server, partition: u32, value: &[u8]) -> bool {
-    let mut client = server.client();
-    let options = ProducerOptions { ack: AckLevel::Written, ..ProducerOptions::default() };
-    let mut producer = Producer::new(&mut client, "t", partition, options).unwrap();
-    producer.send(None, Some(value), &[], 1).unwrap();
-    producer.finish().is_ok() && producer.drain_acks().all(|ack| ack.result.is_ok())
+    let mut producer = server.client().producer("t").acks(AckLevel::Written).open().unwrap();
+    producer.send(Record::new(value).partition(partition).timestamp_ms(1)).is_ok()
 }
 
 fn greeting(server: &Server) -> String {

@@ -20,6 +20,7 @@ pub mod one_shard;
 pub mod ports;
 pub mod process;
 pub mod proxy;
+pub mod records;
 pub mod s3;
 pub mod seeds;
 pub mod simulated;

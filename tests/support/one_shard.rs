@@ -4,7 +4,7 @@ use std::path::Path;
 
 use ringlog::server::config::{EngineFlag, FetchPathFlag, Flags};
 use ringlog::server::{RunningServer, start};
-use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_client::blocking::Client;
 
 /// Serves a data directory on a free port.
 pub fn serve(dir: &Path) -> RunningServer {
@@ -30,6 +30,5 @@ pub fn flags_for(dir: &Path, engine: EngineFlag, path: FetchPathFlag) -> Flags {
 }
 
 pub fn client(server: &RunningServer) -> Client {
-    let address = server.addresses[0].to_string();
-    Client::connect(&address, Options::default(), Backoff::default()).unwrap()
+    Client::connect(&server.addresses[0].to_string()).unwrap()
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, mpsc};
 
-use ringlog_client::raw::{Backoff, Client, Options, Transport};
+use ringlog_client::blocking::Client;
 
 use super::wait::STUCK_AFTER;
 
@@ -145,8 +145,7 @@ impl Server {
     }
 
     pub fn client(&self) -> Client {
-        let options = Options { transport: Transport::Blocking, ..Options::default() };
-        Client::connect(self.address(), options, Backoff::default()).unwrap()
+        Client::connect(self.address()).unwrap()
     }
 
     /// Lines of the server's log that contain `part`.

@@ -12,7 +12,7 @@ const FUNCTION_LINES_MAX: usize = 70;
 const COLUMNS_MAX: usize = 100;
 
 /// module -> the crate modules it may name. A module may always name itself. Those that are not in
-/// `src/` or `engine/src/` come from `wire/` and `client/`.
+/// `src/` or `engine/src/` come from `wire/`.
 const LAYERS: &[(&str, &[&str])] = &[
     ("types", &[]),
     ("errors", &[]),
@@ -25,7 +25,6 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("compaction", &["types", "format", "io"]),
     ("log", &["types", "deque", "errors", "throttle", "format", "policy", "io", "compaction"]),
     ("protocol", &["types", "errors"]),
-    ("client", &["types", "errors", "format", "protocol"]),
     ("access", &["types"]),
     (
         "shard",
@@ -72,7 +71,6 @@ const LAYERS: &[(&str, &[&str])] = &[
             "policy",
             "io",
             "compaction",
-            "client",
             "protocol",
             "access",
             "server",
@@ -97,19 +95,12 @@ const CLIENT_LAYERS: &[(&str, &[&str])] = &[
     ("files", &[]),
     ("record", &[]),
     ("net", &["core", "files", "record"]),
-    ("raw", &["core", "net"]),
     ("produce", &["core", "error", "record", "net"]),
     ("consume", &["core", "error", "record", "net", "produce"]),
     ("group", &["core", "error", "record", "net", "produce", "consume"]),
-    ("builder", &["core", "raw", "error", "record", "net", "produce", "consume"]),
-    (
-        "client",
-        &["core", "raw", "error", "record", "net", "produce", "consume", "group", "builder"],
-    ),
-    (
-        "blocking",
-        &["core", "raw", "error", "record", "net", "produce", "consume", "group", "builder"],
-    ),
+    ("builder", &["core", "error", "record", "net", "produce", "consume"]),
+    ("client", &["core", "error", "record", "net", "produce", "consume", "group", "builder"]),
+    ("blocking", &["core", "error", "record", "net", "produce", "consume", "group", "builder"]),
 ];
 
 /// The same for the benchmark, from its system calls to its command line.
@@ -302,11 +293,10 @@ const CRATE_DIRS: &[&str] =
 
 /// Names that several public or crate-wide types may have, each with the reason.
 const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
-    ("Client", "one for each API of the client: async, blocking and raw"),
+    ("Client", "one for each API of the client: async and blocking"),
     ("Consumer", "likewise"),
     ("Delivery", "likewise"),
     ("Producer", "likewise"),
-    ("Start", "a consumer's first offset, in the library and in raw"),
     ("Error", "the error type of a module"),
     ("Record", "a Kafka record: owned in the client, borrowed in a batch"),
     ("Reader", "a cursor over a message, in each of the two protocols"),

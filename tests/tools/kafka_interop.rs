@@ -11,10 +11,12 @@
 
 use std::fs::read_to_string;
 use std::net::TcpListener;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
-use ringlog_client::raw::{Backoff, Client, Error, Options, Producer, ProducerOptions};
-use ringlog_engine::format::batch::Codec;
+use ringlog_client::blocking::{Client, Producer};
+use ringlog_client::{Error, Record};
+use ringlog_wire::format::batch::Codec;
+use ringlog_wire::format::builder::NewHeader;
 use ringlog_wire::types::AckLevel;
 
 const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
@@ -70,16 +72,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     match args.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         ["ports"] => print_ports()?,
         ["topics"] => print_topics(),
-        ["write", address] => write(&mut connect(address)?)?,
-        ["append", address] => append(&mut connect(address)?)?,
-        ["answers", address, file] => answer(&mut connect(address)?, &read_to_string(file)?)?,
+        ["write", address] => write(&Client::connect(address)?)?,
+        ["append", address] => append(&Client::connect(address)?)?,
+        ["answers", address, file] => answer(&Client::connect(address)?, &read_to_string(file)?)?,
         _ => return Err("usage: see the head of tests/tools/kafka_interop.rs".into()),
     }
     Ok(())
-}
-
-fn connect(address: &str) -> Result<Client, Error> {
-    Client::connect(address, Options::default(), Backoff::default())
 }
 
 fn print_ports() -> std::io::Result<()> {
@@ -98,7 +96,7 @@ fn print_topics() {
     }
 }
 
-fn write(client: &mut Client) -> Result<(), Error> {
+fn write(client: &Client) -> Result<(), Error> {
     for topic in topics() {
         let configs: Vec<(&str, &str)> = COMMON.iter().chain(topic.more).copied().collect();
         client.create_topic(&topic.name, topic.partitions, &configs)?;
@@ -107,11 +105,11 @@ fn write(client: &mut Client) -> Result<(), Error> {
         }
     }
     let start = client.delete_records("deleted", 0, DELETED_BEFORE)?;
-    assert_eq!(start.get(), DELETED_BEFORE);
+    assert_eq!(start, DELETED_BEFORE);
     Ok(())
 }
 
-fn append(client: &mut Client) -> Result<(), Error> {
+fn append(client: &Client) -> Result<(), Error> {
     for topic in topics() {
         for partition in 0..topic.partitions {
             fill(client, &topic, partition, 2)?;
@@ -120,23 +118,44 @@ fn append(client: &mut Client) -> Result<(), Error> {
     Ok(())
 }
 
-fn fill(client: &mut Client, topic: &Topic, partition: u32, round: u8) -> Result<(), Error> {
+fn fill(client: &Client, topic: &Topic, partition: u32, round: u8) -> Result<(), Error> {
     let (codec, batch_bytes) = match topic.kind {
         Kind::Shapes(codec) => (codec, 700),
         Kind::Times => (Codec::None, 200),
         Kind::Large => (Codec::None, 16 << 10),
     };
-    let options =
-        ProducerOptions { codec, batch_bytes, ack: AckLevel::Durable, ..Default::default() };
-    let mut producer = Producer::new(client, &topic.name, partition, options)?;
+    let builder = client.producer(&topic.name).acks(AckLevel::Durable).compression(codec);
+    let producer = builder.batch_bytes(batch_bytes).linger(Duration::from_secs(1)).open()?;
+    let mut writer = PartitionWriter { producer, partition };
     match topic.kind {
-        Kind::Shapes(_) => shapes(&mut producer, now_ms())?,
-        Kind::Times => times(&mut producer, now_ms())?,
-        Kind::Large => large(&mut producer, now_ms(), round)?,
+        Kind::Shapes(_) => shapes(&mut writer, now_ms())?,
+        Kind::Times => times(&mut writer, now_ms())?,
+        Kind::Large => large(&mut writer, now_ms(), round)?,
     }
-    producer.finish()?;
-    let failed = producer.drain_acks().find_map(|ack| ack.result.err());
-    failed.map_or(Ok(()), |error| Err(Error::Server(error)))
+    writer.producer.flush()
+}
+
+struct PartitionWriter {
+    producer: Producer,
+    partition: u32,
+}
+
+impl PartitionWriter {
+    /// Queues a record. The next flush reports its error.
+    fn send(
+        &mut self,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: &[NewHeader<'_>],
+        time: i64,
+    ) -> Result<(), Error> {
+        let mut record = value.map_or_else(Record::default, Record::new);
+        if let Some(key) = key {
+            record = record.key(key);
+        }
+        let record = record.headers(headers).timestamp_ms(time).partition(self.partition);
+        self.producer.queue(record).map(drop)
+    }
 }
 
 fn now_ms() -> i64 {
@@ -146,18 +165,18 @@ fn now_ms() -> i64 {
 
 /// Sends keys and values that are null, empty or binary; lengths at which a varint gets longer;
 /// headers of every kind; timestamps out of order, and a record without one.
-fn shapes(producer: &mut Producer, now: i64) -> Result<(), Error> {
+fn shapes(writer: &mut PartitionWriter, now: i64) -> Result<(), Error> {
     let binary: Vec<u8> = (0..=255).collect();
-    producer.send(None, None, &[], now)?;
-    producer.send(Some(b""), Some(b""), &[], now - 5)?;
-    producer.send(Some(&binary), Some(&binary), &[], now + 5)?;
-    producer.send(Some("h\u{e9}\u{1f980}\"\\\n\t".as_bytes()), None, &[], -1)?;
+    writer.send(None, None, &[], now)?;
+    writer.send(Some(b""), Some(b""), &[], now - 5)?;
+    writer.send(Some(&binary), Some(&binary), &[], now + 5)?;
+    writer.send(Some("h\u{e9}\u{1f980}\"\\\n\t".as_bytes()), None, &[], -1)?;
     for len in [62_usize, 63, 64, 65, 127, 128, 8190, 8191, 8192, 8193, 20_000] {
-        producer.send(None, Some(&noise(len)), &[], now - len as i64)?;
-        producer.send(Some(&noise(len.min(200))), Some(b"v"), &[], now)?;
+        writer.send(None, Some(&noise(len)), &[], now - len as i64)?;
+        writer.send(Some(&noise(len.min(200))), Some(b"v"), &[], now)?;
     }
     let many: Vec<(&[u8], Option<&[u8]>)> = vec![(b"n", Some(b"v")); 80];
-    producer.send(None, Some(b"many headers"), &many, now)?;
+    writer.send(None, Some(b"many headers"), &many, now)?;
     let odd: [(&[u8], Option<&[u8]>); 5] = [
         (b"twice", Some(b"1")),
         (b"twice", None),
@@ -165,39 +184,34 @@ fn shapes(producer: &mut Producer, now: i64) -> Result<(), Error> {
         ("\u{fc}".as_bytes(), Some(&binary)),
         (b"twice", Some(b"3")),
     ];
-    producer.send(Some(b"odd headers"), None, &odd, now)?;
-    producer.send_open()?;
+    writer.send(Some(b"odd headers"), None, &odd, now)?;
+    writer.producer.flush()?;
     for at in 0..200_u32 {
         let text = format!("record {at} {}", "abc ".repeat((at % 17) as usize));
         let header: [(&[u8], Option<&[u8]>); 1] = [(b"at", Some(text.as_bytes()))];
         let headers = if at % 3 == 0 { &header[..] } else { &[] };
         let time = now + i64::from(at * 37 % 101);
-        producer.send(Some(text.as_bytes()), Some(text.as_bytes()), headers, time)?;
+        writer.send(Some(text.as_bytes()), Some(text.as_bytes()), headers, time)?;
     }
     Ok(())
 }
 
 /// Sends records whose timestamps jump back and forth by up to 400 days.
-fn times(producer: &mut Producer, now: i64) -> Result<(), Error> {
+fn times(writer: &mut PartitionWriter, now: i64) -> Result<(), Error> {
     for at in 0..120_i64 {
         let back = [0, 400 * 24, 1, 90 * 24, 2, 30, 5, 0][(at / 10 % 8) as usize] * HOUR_MS;
         let time = now - back + (at * 7919 % 1000);
-        producer.send(None, Some(format!("at {at}").as_bytes()), &[], time)?;
+        writer.send(None, Some(format!("at {at}").as_bytes()), &[], time)?;
     }
-    producer.send(None, Some(b"no time"), &[], -1)?;
-    producer.send(None, Some(b"1970"), &[], 0)
+    writer.send(None, Some(b"no time"), &[], -1)?;
+    writer.send(None, Some(b"1970"), &[], 0)
 }
 
-fn large(producer: &mut Producer, now: i64, round: u8) -> Result<(), Error> {
+fn large(writer: &mut PartitionWriter, now: i64, round: u8) -> Result<(), Error> {
     let records = if round == 1 { 2600 } else { 300 };
     for at in 0..records {
         let value = noise(900 + (at * 31 % 400) as usize);
-        producer.send(
-            Some(&i64::to_be_bytes(at)),
-            Some(&value),
-            &[],
-            now + at * 3 - at % 50 * 20,
-        )?;
+        writer.send(Some(&i64::to_be_bytes(at)), Some(&value), &[], now + at * 3 - at % 50 * 20)?;
     }
     Ok(())
 }
@@ -215,7 +229,7 @@ fn noise(len: usize) -> Vec<u8> {
 }
 
 /// Prints each line "topic partition time" with the offset and the timestamp that the server found.
-fn answer(client: &mut Client, questions: &str) -> Result<(), Box<dyn std::error::Error>> {
+fn answer(client: &Client, questions: &str) -> Result<(), Box<dyn std::error::Error>> {
     for question in questions.lines() {
         let [topic, partition, time] = question.split(' ').collect::<Vec<_>>()[..] else {
             return Err(format!("{question:?} is not \"topic partition time\"").into());

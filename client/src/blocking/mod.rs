@@ -4,6 +4,9 @@
 //! particular, only [`Producer::flush`], or dropping the producer, guarantees that queued records
 //! are sent. Inside an async program it blocks the thread like any other blocking call.
 
+#[cfg(all(feature = "unstable-internals", not(doc)))]
+mod command_line;
+
 use std::future::{Future, poll_fn};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,21 +20,15 @@ use crate::group::RecordSource;
 use crate::group::member::OnDrop;
 use crate::net::Net;
 use crate::net::admin::OffsetSpec;
+use crate::net::descriptions::{Altered, Stats, TopicDescription};
 use crate::net::polled::{EpollNet, Executor, Wakers};
+use crate::net::server_info::ServerInfo;
 use crate::net::session::Session;
-use crate::produce::buffer::{Accumulator, Added, Pushed};
+use crate::produce::buffer::{Accumulator, Added};
 use crate::produce::delivery::Delivery as Pending;
 use crate::produce::transaction::{EndCall, SharedTransaction};
 use crate::produce::{self, ProducerParts, SendFuture, not_transactional};
-use crate::raw::ServerInfo;
-use crate::raw::admin::{Altered, Stats, TopicDescription};
 use crate::record::{Appended, AsRecord, ConsumerRecord, Position, Record, Start};
-use ringlog_wire::format::record::Record as RecordView;
-
-#[doc(hidden)]
-pub use crate::group::member::{GroupAssignment, GroupMember};
-#[doc(hidden)]
-pub use crate::produce::bulk::{BulkLoad, LoadEvent, LoadedBatch};
 
 /// Acks take longer than this, so polling more often would only cost system calls.
 const POLL_INTERVAL: Duration = Duration::from_micros(20);
@@ -72,7 +69,7 @@ impl Client {
     }
 
     /// Runs a request to completion. `about` is the subject of its error.
-    fn call<T>(
+    pub(crate) fn run<T>(
         &self,
         about: About<'_>,
         call: impl AsyncFnOnce(&mut Session<EpollNet>) -> std::result::Result<T, Cause>,
@@ -81,6 +78,11 @@ impl Client {
         let Calls { session, executor } = &mut *calls;
         let done = executor.wait(call(session));
         done.map_err(|cause| Error::because(cause, Fate::Unknown, about))
+    }
+
+    /// Returns a session with the same server, for connections of `net`.
+    pub(crate) fn fork<N: Net>(&self, net: N) -> Session<N> {
+        self.calls.lock().unwrap_or_else(PoisonError::into_inner).session.fork(net)
     }
 
     /// Returns a builder for a producer.
@@ -93,14 +95,6 @@ impl Client {
         ConsumerBuilder::new(self.clone(), topic)
     }
 
-    /// Starts a group member for `ringlog consume`, which opens its consumers itself.
-    #[doc(hidden)]
-    pub fn group_member(&self, topic: &str, group: &str) -> Result<GroupMember> {
-        let mut calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        let Calls { session, executor } = &mut *calls;
-        executor.wait(GroupMember::start(session, topic, group, OnDrop::Wait))
-    }
-
     /// Creates a topic unless it exists; an existing topic is left unchanged. `configs` are
     /// settings such as `("flush.policy", "group")`.
     pub fn ensure_topic(
@@ -109,7 +103,7 @@ impl Client {
         partitions: u32,
         configs: &[(&str, &str)],
     ) -> Result<()> {
-        self.call(About::Topic(name), async |session| {
+        self.run(About::Topic(name), async |session| {
             session.ensure_topic(name, partitions, configs).await
         })
     }
@@ -121,34 +115,34 @@ impl Client {
         partitions: u32,
         configs: &[(&str, &str)],
     ) -> Result<Vec<String>> {
-        self.call(About::Topic(name), async |session| {
-            Ok(session.create_topic(name, partitions, configs).await?.1)
+        self.run(About::Topic(name), async |session| {
+            session.create_topic(name, partitions, configs).await
         })
     }
 
     pub fn delete_topic(&self, name: &str) -> Result<()> {
-        self.call(About::Topic(name), async |session| session.delete_topic(name).await)
+        self.run(About::Topic(name), async |session| session.delete_topic(name).await)
     }
 
     /// Changes settings of a topic; `None` resets one to the server's default.
     pub fn alter_topic(&self, name: &str, changes: &[(&str, Option<&str>)]) -> Result<Altered> {
-        self.call(About::Topic(name), async |session| session.alter_topic(name, changes).await)
+        self.run(About::Topic(name), async |session| session.alter_topic(name, changes).await)
     }
 
     pub fn describe_topic(&self, name: &str) -> Result<TopicDescription> {
-        self.call(About::Topic(name), async |session| session.describe_topic(name).await)
+        self.run(About::Topic(name), async |session| session.describe_topic(name).await)
     }
 
     /// All topic names in order, with their partition counts.
     pub fn topics(&self) -> Result<Vec<(String, u32)>> {
-        self.call(About::Server, async |session| session.topic_names().await)
+        self.run(About::Server, async |session| session.topic_names().await)
     }
 
     /// Resolves a start position to an offset in this partition.
     pub fn offset_at(&self, topic: &str, partition: u32, start: &Start) -> Result<i64> {
         match OffsetSpec::of(start, partition) {
             Ok(offset) => Ok(offset),
-            Err(find) => self.call(About::Partition(topic, partition), async |session| {
+            Err(find) => self.run(About::Partition(topic, partition), async |session| {
                 session.find(topic, partition, find).await
             }),
         }
@@ -156,14 +150,14 @@ impl Client {
 
     /// Deletes a partition's records before an offset. Returns the new log start offset.
     pub fn delete_records(&self, topic: &str, partition: u32, before: i64) -> Result<i64> {
-        self.call(About::Partition(topic, partition), async |session| {
-            Ok(session.delete_records(topic, partition, before).await?.get())
+        self.run(About::Partition(topic, partition), async |session| {
+            session.delete_records(topic, partition, before).await
         })
     }
 
     /// Makes all records of a partition durable. Returns the offset after the last of them.
     pub fn flush(&self, topic: &str, partition: u32) -> Result<i64> {
-        self.call(About::Partition(topic, partition), async |session| {
+        self.run(About::Partition(topic, partition), async |session| {
             session.flush(topic, partition).await
         })
     }
@@ -175,7 +169,7 @@ impl Client {
 
     /// The server's counters and latency histograms.
     pub fn stats(&self) -> Result<Stats> {
-        self.call(About::Server, async |session| session.stats().await)
+        self.run(About::Server, async |session| session.stats().await)
     }
 }
 
@@ -189,12 +183,6 @@ impl ClientBuilder<Client> {
 }
 
 impl ProducerBuilder<Client> {
-    #[doc(hidden)]
-    pub fn bulk_load(mut self, load: BulkLoad) -> Self {
-        self.config.bulk = Some(load);
-        self
-    }
-
     /// Looks up the topic and opens the producer.
     pub fn open(self) -> Result<Producer> {
         let (own, net) = executor(Wakers::SameThread)?;
@@ -209,27 +197,6 @@ impl ProducerBuilder<Client> {
 }
 
 impl ConsumerBuilder<Client> {
-    /// Overrides the start position of one partition.
-    #[doc(hidden)]
-    pub fn partition_from(mut self, partition: u32, start: Start) -> Self {
-        self.config.starts.insert(partition, start);
-        self
-    }
-
-    /// Ends the [`scan`](Self::scan) of one partition before this offset.
-    #[doc(hidden)]
-    pub fn partition_until(mut self, partition: u32, end: i64) -> Self {
-        self.config.ends.insert(partition, end);
-        self
-    }
-
-    /// Reads the partitions one after the other, in large fetches, up to their current ends.
-    #[doc(hidden)]
-    pub fn scan(mut self) -> Self {
-        (self.config.is_scan, self.config.stop_at_end) = (true, true);
-        self
-    }
-
     /// Looks up the topic and the start offsets.
     pub fn open(self) -> Result<Consumer> {
         let wakers =
@@ -355,49 +322,6 @@ impl Producer {
     }
 }
 
-/// The interface for `ringlog produce`. Other programs should not use it.
-#[doc(hidden)]
-impl Producer {
-    /// Queues records without deliveries, taking the lock once per batch instead of once per
-    /// record. Each full batch is sent before the next record is queued.
-    pub fn queue_all(&mut self, records: impl IntoIterator<Item = impl AsRecord>) -> Result<()> {
-        let mut records = records.into_iter();
-        if self.transaction.is_some() {
-            return records.try_for_each(|record| self.queue(record).map(drop));
-        }
-        loop {
-            match self.buffer.add_all(&mut records)? {
-                Pushed::All => return Ok(()),
-                // Acks wait for the in-flight limit, which saves a `recv` per shard and batch.
-                Pushed::BatchClosed => self.drain(true)?,
-                Pushed::Blocked(record) => drop(self.queue(record)?),
-            }
-        }
-    }
-
-    /// Handles received acks, and blocks until all full and expired batches are written to their
-    /// sockets. Fails once a bulk load has stopped.
-    pub fn send_ready(&mut self) -> Result<()> {
-        self.drain(false)
-    }
-
-    fn drain(&mut self, skips_acks: bool) -> Result<()> {
-        let buffer = Arc::clone(&self.buffer);
-        buffer.begin_drain(skips_acks);
-        self.run_until(|_| buffer.poll_drained())
-    }
-
-    /// The time at which the oldest open batch expires and [`Self::send_ready`] is due.
-    pub fn linger_deadline(&self) -> Option<Instant> {
-        self.buffer.linger_deadline()
-    }
-
-    /// The largest batch that both the topic and the server accept.
-    pub fn batch_bytes_max(&self) -> usize {
-        self.buffer.batch_bytes_max()
-    }
-}
-
 impl Drop for Producer {
     fn drop(&mut self) {
         self.buffer.leave();
@@ -470,28 +394,6 @@ impl Consumer {
     /// failed. It waits for at most one request timeout, and reports no error.
     pub fn close(mut self) -> Result<()> {
         self.reader.close().map_or(Ok(()), |left| left.wait())
-    }
-
-    /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed.
-    ///
-    /// Waits up to `time` for a fetch response, and passes each partition and record in it to
-    /// `visit`, which returns false to leave the record unread. Returns the new positions of the
-    /// fetched partitions, or `None` at the end.
-    #[doc(hidden)]
-    pub fn visit_within(
-        &mut self,
-        time: Duration,
-        mut visit: impl FnMut(u32, &RecordView<'_>) -> bool,
-    ) -> Result<Option<Vec<Position>>> {
-        let RecordSource::Standalone(reader) = &mut self.reader else {
-            let text = "a consumer in a group reads with `recv`".to_owned();
-            return Err(Error::new(ErrorKind::Refused, None, text));
-        };
-        let mut timer = self.net.timer(time);
-        self.executor.wait(poll_fn(|cx| match reader.poll_visit(cx, &mut visit) {
-            Poll::Pending => timer.as_mut().poll(cx).map(|()| Ok(Some(Vec::new()))),
-            visited => visited,
-        }))
     }
 }
 

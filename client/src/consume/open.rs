@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::RecordQueue;
 use super::partition::PartitionReader;
 use super::task::{FetchTask, Subscription};
-use crate::core::batches::Expansion;
 use crate::core::error::Error as Cause;
 use crate::core::growth::PartitionCount;
 use crate::core::reading::{CursorOptions, LogCursor};
@@ -28,6 +27,7 @@ pub struct ConsumerConfig {
     pub partitions: Option<Vec<u32>>,
     pub stop_at_end: bool,
     pub is_scan: bool,
+    pub fetch_bytes: u32,
     pub skip_damage: bool,
     pub isolation: Isolation,
     pub group: Option<String>,
@@ -43,6 +43,7 @@ impl Default for ConsumerConfig {
             partitions: None,
             stop_at_end: false,
             is_scan: false,
+            fetch_bytes: 1 << 20,
             skip_damage: false,
             isolation: Isolation::ReadUncommitted,
             group: None,
@@ -74,8 +75,8 @@ pub async fn open<N: Net>(
             format!("topic {topic} has no partition {unknown}: it has {count}, counted from 0");
         return Err(Error::new(ErrorKind::NoSuchTopic, Some(*unknown), text));
     }
-    let ConsumerConfig { isolation, skip_damage, is_scan, .. } = *config;
-    let rules = CursorOptions { isolation, skip_damage, expansion: Expansion::OneBatch };
+    let ConsumerConfig { isolation, skip_damage, is_scan, fetch_bytes, .. } = *config;
+    let rules = CursorOptions { isolation, skip_damage };
     let mut readers = Vec::with_capacity(partitions.len());
     for partition in partitions {
         let about = About::Partition(topic, partition);
@@ -101,6 +102,6 @@ pub async fn open<N: Net>(
     let follows_all = config.partitions.is_none() && !config.stop_at_end;
     let growth = follows_all.then(|| PartitionCount::new(id, count));
     let subscription =
-        Subscription { topic: topic.to_owned(), topic_id: id, rules, growth, is_scan };
+        Subscription { topic: topic.to_owned(), topic_id: id, rules, growth, is_scan, fetch_bytes };
     Ok(RecordQueue::new(FetchTask::new(session.fork(net), subscription, readers)))
 }

@@ -1,5 +1,7 @@
 //! A consumer's state in one partition, and the decoding of its fetched batches.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 use super::decoded::{Decoded, owned};
@@ -33,8 +35,8 @@ pub(super) struct PartitionReader {
     pub(super) rank: u64,
     /// The position after the response that is about to be visited, where a prefetch starts.
     pub(super) ahead: Option<(i64, i32)>,
-    /// The half-open ranges of corrupt offsets that were skipped.
-    pub(super) skipped: Vec<(i64, i64)>,
+    /// The corrupt offsets that were skipped.
+    pub(super) skipped: Vec<Range<i64>>,
 }
 
 impl PartitionReader {
@@ -82,12 +84,12 @@ impl PartitionReader {
         server: (&str, u64),
     ) -> Result<bool, Cause> {
         if part.head.error != 0 {
-            self.skipped.extend(self.cursor.refused(part)?.skipped);
+            self.skipped.push(self.cursor.refused(part)?);
             return Ok(false);
         }
         self.is_confirmed = true;
         if is_first {
-            self.cursor.look_ahead(part)?;
+            self.cursor.check_progress(part)?;
         }
         self.cursor.can_deliver(part, server)
     }
@@ -143,16 +145,17 @@ impl PartitionReader {
         mut visit: impl FnMut(&Record<'_>, i32),
     ) -> Result<bool, Cause> {
         let (end, last_epoch) = (self.end.unwrap_or(i64::MAX), &mut self.epoch);
-        let polled = self.cursor.hand_out(decoder, part, &mut |record, epoch| {
+        let skipped = self.cursor.hand_out(decoder, part, &mut |record, epoch| {
             if record.offset < end {
                 *last_epoch = epoch;
                 visit(record, epoch);
             }
         })?;
-        if polled.at_end() && polled.position < end && self.end.is_some() {
-            self.end = Some(polled.position); // the log was truncated, for example by a crash
+        let position = self.cursor.position();
+        if position >= part.head.high_watermark && position < end && self.end.is_some() {
+            self.end = Some(position); // the log was truncated, for example by a crash
         }
-        self.skipped.extend(polled.skipped);
+        self.skipped.extend(skipped);
         Ok(!part.bytes.is_empty() && !self.is_over())
     }
 }

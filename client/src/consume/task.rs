@@ -35,9 +35,6 @@ use ringlog_wire::protocol::hello::features::REMOTE_READS;
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::ShardId;
 
-/// Byte limit of a fetch. The first batch is returned whole even if it is larger.
-const FETCH_BYTES: u32 = 1 << 20;
-const SCAN_FETCH_BYTES: u32 = 4 << 20;
 /// Maximum partitions per fetch. Any more are fetched round-robin.
 const FETCH_PARTS_MAX: usize = 1024;
 /// The long-poll time of a fetch.
@@ -55,6 +52,8 @@ pub(super) struct Subscription {
     pub(super) growth: Option<PartitionCount>,
     /// Fetch only the first unfinished partition.
     pub(super) is_scan: bool,
+    /// Byte limit of a fetch. The first batch is returned whole even if it is larger.
+    pub(super) fetch_bytes: u32,
 }
 
 impl Subscription {
@@ -122,7 +121,7 @@ impl<N: Net> FetchTask<N> {
             last_rank: 0,
             undecoded: VecDeque::new(),
             visited: Vec::new(),
-            decoder: Decoder::new(true, BATCH_BYTES_MAX),
+            decoder: Decoder::new(BATCH_BYTES_MAX),
             failure: None,
             reconnect_state: ReconnectState::default(),
         }
@@ -146,7 +145,7 @@ impl<N: Net> FetchTask<N> {
     pub(super) fn take_skipped(&mut self) -> Vec<(u32, Range<i64>)> {
         let mut skipped = Vec::new();
         for PartitionReader { cursor, skipped: ranges, .. } in &mut self.readers {
-            skipped.extend(ranges.drain(..).map(|(first, next)| (cursor.partition(), first..next)));
+            skipped.extend(ranges.drain(..).map(|range| (cursor.partition(), range)));
         }
         skipped
     }
@@ -253,7 +252,7 @@ impl<N: Net> FetchTask<N> {
     fn begin_fetch(&mut self, at: usize) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
         let (readers, is_scan) = (&self.readers, self.subscription.is_scan);
-        let max_bytes = if is_scan { SCAN_FETCH_BYTES } else { FETCH_BYTES };
+        let max_bytes = self.subscription.fetch_bytes;
         let part_of = |(index, reader): (usize, &PartitionReader)| {
             let (_, handle) = reader.owner.filter(|(owner, _)| *owner == link.shard())?;
             let (offset, last_epoch) = reader.next_fetch()?;

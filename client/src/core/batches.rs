@@ -21,8 +21,6 @@ pub struct Walked {
 /// The result of decoding the records of a response.
 #[derive(Clone, Debug)]
 pub struct HandedOut {
-    pub records: u64,
-    pub bytes: u64,
     /// The next offset to fetch: after the last record, or after a batch without records.
     pub position: i64,
     /// Leader epoch of the last fully decoded batch.
@@ -40,23 +38,14 @@ pub struct BadBatch {
     pub next: Option<i64>,
 }
 
-/// The number of compressed batches that one call may decompress.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Expansion {
-    /// For callers that keep no records, whose memory use does not depend on the count.
-    AllBatches,
-    OneBatch,
-}
-
 #[derive(Debug)]
 pub struct Decoder {
-    check_crc: bool,
     unpacker: Unpacker,
 }
 
 impl Decoder {
-    pub fn new(check_crc: bool, batch_bytes_max: u64) -> Decoder {
-        Decoder { check_crc, unpacker: Unpacker::new(batch_bytes_max) }
+    pub fn new(batch_bytes_max: u64) -> Decoder {
+        Decoder { unpacker: Unpacker::new(batch_bytes_max) }
     }
 
     /// Scans the headers, stopping at the first batch that claims offsets at or after `end`.
@@ -81,30 +70,17 @@ impl Decoder {
         }
     }
 
-    /// Calls `visit` for each record in `range` (position, log end). Control batches and batches
-    /// emptied by compaction only advance the position.
-    pub fn hand_out(
-        &mut self,
-        bytes: &[u8],
-        range: (i64, i64),
-        visit: &mut impl FnMut(&Record<'_>),
-    ) -> HandedOut {
-        let visit = &mut |record: &Record<'_>, _| visit(record);
-        self.hand_out_with_epochs(&mut { bytes }, range, Expansion::AllBatches, |_| false, visit)
-    }
-
-    /// Like [`Self::hand_out`], also passing each record's leader epoch. Batches matched by
-    /// `left_out` only advance the position. On return, `rest` holds the batches that `expansion`
-    /// deferred.
-    pub(crate) fn hand_out_with_epochs(
+    /// Calls `visit` with each record from `position` to the log's `end`, and its leader epoch.
+    /// Control batches, batches emptied by compaction and those matched by `left_out` only advance
+    /// the position. It stops after one compressed batch, and leaves the later ones in `rest`.
+    pub(crate) fn hand_out(
         &mut self,
         rest: &mut &[u8],
         (position, end): (i64, i64),
-        expansion: Expansion,
         left_out: impl Fn(&BatchHeader) -> bool,
         visit: &mut impl FnMut(&Record<'_>, i32),
     ) -> HandedOut {
-        let mut done = HandedOut { records: 0, bytes: 0, position, epoch: None, fault: None };
+        let mut done = HandedOut { position, epoch: None, fault: None };
         let bytes = std::mem::take(rest);
         let (mut scan, mut has_expanded) = (stored::scan(bytes), false);
         while let Some(found) = scan.next() {
@@ -112,7 +88,7 @@ impl Decoder {
                 done.fault = Some(BadBatch { what: past_end(&found.header, end), next: None });
                 return done;
             }
-            if has_expanded && expansion == Expansion::OneBatch {
+            if has_expanded {
                 *rest = bytes.get(found.pos..).unwrap_or_default();
                 return done;
             }
@@ -133,7 +109,6 @@ impl Decoder {
                 done.epoch = Some(header.leader_epoch);
                 has_expanded = has_records && header.codec() != Some(Codec::None);
             }
-            done.bytes += found.bytes.len() as u64;
         }
         if let Some(ScanEnd::Bad { error, .. }) = scan.stop() {
             done.fault = Some(BadBatch { what: error.to_string(), next: None });
@@ -148,7 +123,7 @@ impl Decoder {
         done: &mut HandedOut,
         visit: &mut impl FnMut(&Record<'_>, i32),
     ) -> Result<(), String> {
-        if self.check_crc && !found.crc_ok() {
+        if !found.crc_ok() {
             return Err("its checksum is wrong".to_owned());
         }
         if !has_records {
@@ -159,7 +134,6 @@ impl Decoder {
             let record = unpacked.map_err(|error| error.to_string())?.record;
             if record.offset >= done.position {
                 visit(&record, found.header.leader_epoch);
-                done.records += 1;
                 done.position = record.offset.saturating_add(1);
             }
         }

@@ -35,7 +35,7 @@ pub enum Error {
     #[error("{topic}-{partition} at offset {offset}: {what}")]
     Records { topic: String, partition: u32, offset: i64, what: String },
     /// A crash truncated records that this consumer had read before they were durable. To continue,
-    /// call `seek_in_epoch(end, epoch)`.
+    /// read from `end` with `epoch`.
     #[error(
         "{topic}-{partition} was cut: what was read at offsets {end} to {} in leader epoch \
          {last_epoch} was lost in a crash, and other records get these offsets; go on at offset \
@@ -45,8 +45,6 @@ pub enum Error {
     Cut { topic: String, partition: u32, offset: i64, last_epoch: i32, end: i64, epoch: i32 },
     #[error("offset {offset} is outside the log, which holds {start} up to {end}")]
     OutOfRange { offset: i64, start: i64, end: i64 },
-    #[error("io_uring cannot be used here ({0}); use the blocking transport")]
-    NoUring(io::Error),
     #[error(
         "{server:?} gives out no producer ids. Produce without idempotence (--no-idempotence); \
          unacked batches are then not sent again after a lost connection"

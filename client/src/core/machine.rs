@@ -3,21 +3,6 @@
 //! The server responds in request order, so a FIFO queue matches responses to requests. An
 //! abandoned request stays in the queue and its response is discarded, which keeps the connection
 //! usable after a timeout.
-//!
-//! ```
-//! use ringlog_client::raw::machine::Machine;
-//! use ringlog_client::wire::protocol::offsets::FlushRequest;
-//! use ringlog_client::wire::types::Handle;
-//!
-//! let mut machine = Machine::new(16);
-//! let ticket = machine.request(&FlushRequest { handle: Handle(1) }).unwrap();
-//! let sent = machine.output().len(); // hand these bytes to a socket, then
-//! machine.sent(sent);
-//! machine.feed(b"\0\0\0\x10\x0a\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x07"); // what the socket gave
-//! let answer = machine.next_answer().unwrap().unwrap();
-//! assert_eq!(answer.ticket, ticket);
-//! assert_eq!(machine.body(), [0, 0, 0, 0, 0, 0, 0, 7]);
-//! ```
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -195,11 +180,6 @@ impl Machine {
         if let Some(entry) = self.unanswered.iter_mut().find(|entry| entry.ticket == ticket) {
             entry.abandoned = true;
         }
-    }
-
-    /// The API of an unanswered request; `None` once it is answered.
-    pub fn api_of(&self, ticket: Ticket) -> Option<Api> {
-        self.unanswered.iter().find(|entry| entry.ticket == ticket).map(|entry| entry.api)
     }
 
     /// Number of unanswered requests that were not abandoned.

@@ -1,5 +1,5 @@
-//! The sans-IO core of the client: no sockets, clocks or threads. `raw`, `produce` and `consume`
-//! drive it.
+//! The sans-IO core of the client: no sockets, clocks or threads. `produce` and `consume` drive
+//! it.
 //!
 //! [`machine`] is the protocol state of one connection. [`sending`] is the producer's state
 //! machine; read it first. [`reading`] is a consumer's position in a partition, and

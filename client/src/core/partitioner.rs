@@ -7,19 +7,13 @@
 ///
 /// # Panics
 /// If `partitions` is 0.
-///
-/// ```
-/// use ringlog_client::raw::partition_for_key;
-///
-/// assert_eq!(partition_for_key(b"kitchen", 12), 7);
-/// ```
 pub fn partition_for_key(key: &[u8], partitions: u32) -> u32 {
     assert!(partitions > 0, "a topic has a partition");
     (murmur2(key) & i32::MAX).cast_unsigned() % partitions
 }
 
 /// The Murmur2 hash with Kafka's seed. The result is signed, as in Java.
-pub fn murmur2(bytes: &[u8]) -> i32 {
+fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const MULTIPLIER: u32 = 0x5bd1_e995;
     const SHIFT: u32 = 24;

@@ -13,7 +13,7 @@ pub(super) struct UnackedBatch {
     /// Index of its partition in `SendQueues::parts`.
     pub(super) part: usize,
     pub(super) sent: Sent,
-    /// The encoded batch, kept for resending. Empty if the driver sent it directly.
+    /// The encoded batch, kept for resending.
     pub(super) bytes: Vec<u8>,
     pub(super) sequences: Option<Sequences>,
     pub(super) was_repeated: bool,
@@ -39,8 +39,8 @@ pub(super) struct ShardQueue {
 }
 
 impl ShardQueue {
-    pub(super) fn new(shard: ShardId, capacity: usize) -> ShardQueue {
-        let (batches, controls) = (VecDeque::with_capacity(capacity), VecDeque::new());
+    pub(super) fn new(shard: ShardId) -> ShardQueue {
+        let (batches, controls) = (VecDeque::new(), VecDeque::new());
         ShardQueue { shard, batches, batches_sent: 0, controls, controls_sent: 0 }
     }
 }
@@ -67,7 +67,6 @@ pub(super) struct PartitionState {
     /// Reconnect attempts since the last ack.
     pub(super) attempts: u32,
     pub(super) batches: u64,
-    pub(super) records: u64,
 }
 
 impl PartitionState {
@@ -85,7 +84,6 @@ impl PartitionState {
             awaits_control: false,
             attempts: 0,
             batches: 0,
-            records: 0,
         }
     }
 
@@ -106,11 +104,10 @@ impl PartitionState {
         }
     }
 
-    pub(super) fn count(&mut self, records: u32, bytes: usize) -> Sent {
-        let (number, first_record) = (self.batches, self.records);
+    pub(super) fn count(&mut self, records: u32) -> Sent {
+        let number = self.batches;
         self.batches += 1;
-        self.records += u64::from(records);
         self.unacked += 1;
-        Sent { partition: self.index, number, first_record, records, bytes }
+        Sent { partition: self.index, number, records }
     }
 }

@@ -1,7 +1,9 @@
 //! A consumer's position in a partition. [`LogCursor`] decodes fetch responses and advances past
 //! their records. It detects log truncation, corrupt batches and inconsistent responses.
 
-use super::batches::{Decoder, Expansion, Walked};
+use std::ops::Range;
+
+use super::batches::Decoder;
 use super::error::{Error, ServerError};
 use super::transactions::{TransactionFilter, Unlisted};
 use ringlog_wire::errors::ErrorCode;
@@ -10,40 +12,17 @@ use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedResponse;
 use ringlog_wire::protocol::error::Detail;
-use ringlog_wire::protocol::fetch::{Isolation, PartData, PartHead};
+use ringlog_wire::protocol::fetch::{Isolation, PartData};
 use ringlog_wire::protocol::hello::features::ABORTED_TRANSACTIONS;
 use ringlog_wire::types::Offset;
 
 /// Maximum consecutive empty responses while the log has more records.
 const EMPTY_RESPONSES_MAX: u32 = 10;
 
-/// The result of a poll.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Polled {
-    pub records: u64,
-    /// Bytes of the batches that were read, as stored (compressed).
-    pub bytes: u64,
-    /// The offset at which the next poll continues.
-    pub position: i64,
-    /// The end of the readable log, exclusive.
-    pub high_watermark: i64,
-    pub log_start: i64,
-    /// The half-open range of corrupt offsets that were skipped.
-    pub skipped: Option<(i64, i64)>,
-}
-
-impl Polled {
-    /// True if the consumer has reached the high watermark of the last response.
-    pub fn at_end(&self) -> bool {
-        self.position >= self.high_watermark
-    }
-}
-
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct CursorOptions {
     pub(crate) isolation: Isolation,
     pub(crate) skip_damage: bool,
-    pub(crate) expansion: Expansion,
 }
 
 pub(crate) struct LogCursor {
@@ -78,10 +57,6 @@ impl LogCursor {
         }
     }
 
-    pub(crate) fn topic(&self) -> &str {
-        &self.topic
-    }
-
     pub(crate) fn partition(&self) -> u32 {
         self.partition
     }
@@ -100,8 +75,8 @@ impl LogCursor {
         self.transactions = TransactionFilter::from(offset);
     }
 
-    /// Scans the batch headers to find where the next fetch starts.
-    pub(crate) fn look_ahead(&mut self, part: &PartData<'_>) -> Result<Walked, Error> {
+    /// Checks by the batch headers that a response lets the consumer advance.
+    pub(crate) fn check_progress(&mut self, part: &PartData<'_>) -> Result<(), Error> {
         let end = part.head.high_watermark;
         let walked = Decoder::walk(part.bytes, end).map_err(|what| self.error_here(&what))?;
         if walked.batches == 0 && walked.cut {
@@ -121,7 +96,7 @@ impl LogCursor {
                 self.error_here(&format!("the server sends nothing, but the log ends at {end}"))
             );
         }
-        Ok(walked)
+        Ok(())
     }
 
     /// True if the fetched records can be delivered. Otherwise the aborted transactions must be
@@ -161,57 +136,40 @@ impl LogCursor {
             .error_here(&format!("the server's list of aborted transactions ends at offset {end}")))
     }
 
-    /// Calls `visit` with each record and its leader epoch, and advances the position. Batches that
-    /// the rules defer remain in `part`.
+    /// Calls `visit` with each record and its leader epoch, and advances the position. The batches
+    /// behind a compressed one remain in `part`. Returns the corrupt offsets that it has skipped.
     pub(crate) fn hand_out(
         &mut self,
         decoder: &mut Decoder,
         part: &mut PartData<'_>,
         visit: &mut impl FnMut(&Record<'_>, i32),
-    ) -> Result<Polled, Error> {
+    ) -> Result<Option<Range<i64>>, Error> {
         let (asked, end) = (self.position, part.head.high_watermark);
         let left_out = |header: &BatchHeader| {
             self.rules.isolation == Isolation::ReadCommitted && self.transactions.is_aborted(header)
         };
-        let (rest, expansion) = (&mut part.bytes, self.rules.expansion);
-        let done = decoder.hand_out_with_epochs(rest, (asked, end), expansion, left_out, visit);
+        let done = decoder.hand_out(&mut part.bytes, (asked, end), left_out, visit);
         self.position = done.position;
         self.epoch = done.epoch.unwrap_or(self.epoch);
-        let polled =
-            Polled { records: done.records, bytes: done.bytes, ..self.nothing(&part.head) };
-        let Some(fault) = done.fault else { return Ok(polled) };
+        let Some(fault) = done.fault else { return Ok(None) };
         match fault.next.filter(|next| self.rules.skip_damage && *next <= end) {
-            Some(next) => {
-                let skipped = self.skip(next, &part.head);
-                Ok(Polled { records: done.records, bytes: done.bytes, ..skipped })
-            }
+            Some(next) => Ok(Some(self.skip(next))),
             // Deliver the records before the fault first. The next fetch starts at the fault, and
             // the server's error then names the file, the bytes and the next valid offset.
-            None if fault.next.is_none() && self.position > asked => Ok(polled),
+            None if fault.next.is_none() && self.position > asked => Ok(None),
             None => Err(self.error_here(&fault.what)),
         }
     }
 
-    pub(crate) fn nothing(&self, head: &PartHead) -> Polled {
-        Polled {
-            records: 0,
-            bytes: 0,
-            position: self.position,
-            high_watermark: head.high_watermark,
-            log_start: head.start,
-            skipped: None,
-        }
-    }
-
     /// Skips corrupt batches. They may contain a leader epoch change, so the epoch becomes unknown.
-    fn skip(&mut self, next: i64, head: &PartHead) -> Polled {
+    fn skip(&mut self, next: i64) -> Range<i64> {
         let from = self.position;
         self.seek(next, -1);
-        Polled { skipped: Some((from, next)), ..self.nothing(head) }
+        from..next
     }
 
     /// Handles a partition's fetch error. Succeeds only for corruption that is to be skipped.
-    pub(crate) fn refused(&mut self, part: &PartData<'_>) -> Result<Polled, Error> {
+    pub(crate) fn refused(&mut self, part: &PartData<'_>) -> Result<Range<i64>, Error> {
         let head = &part.head;
         let error = ServerError::read(Api::Fetch, head.error, part.bytes)?;
         match (error.code(), error.detail) {
@@ -222,7 +180,7 @@ impl LogCursor {
             (Some(ErrorCode::CorruptMessage), Detail::Damage { next, .. })
                 if self.rules.skip_damage && next > self.position =>
             {
-                Ok(self.skip(next, head))
+                Ok(self.skip(next))
             }
             (_, Detail::Diverged { epoch, end }) => Err(Error::Cut {
                 topic: self.topic.clone(),

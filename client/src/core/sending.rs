@@ -22,7 +22,7 @@ use ringlog_wire::format::builder::BatchBuilder;
 use ringlog_wire::protocol::metadata::PartitionMeta;
 use ringlog_wire::protocol::offsets::{FlushRequest, InitProducerRequest, InitProducerResponse};
 use ringlog_wire::protocol::produce::ProduceResponse;
-use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
+use ringlog_wire::types::{AckLevel, Handle, ShardId};
 
 /// Policy for the batches in flight behind a rejected one, which the server rejects as out of
 /// order.
@@ -65,24 +65,20 @@ pub struct SendQueues {
 
 impl SendQueues {
     /// `owners` must be in index order. Without an `identity`, batches must not be resent.
-    /// `capacity` is the expected number of unacked batches per connection.
     pub fn new(
         owners: &[PartitionMeta],
         identity: Option<ProducerIdentity>,
         gap_policy: GapPolicy,
-        capacity: usize,
     ) -> SendQueues {
         let mut queues: Vec<ShardQueue> = Vec::new();
         for owner in owners {
             if !queues.iter().any(|queue| queue.shard == owner.shard) {
-                queues.push(ShardQueue::new(owner.shard, capacity));
+                queues.push(ShardQueue::new(owner.shard));
             }
         }
-        // A call that sends two batches may collect an ack for each before it collects those in
-        // flight, hence two extra slots.
-        let done = VecDeque::with_capacity(capacity * queues.len() + 2);
+        let (done, spare) = Default::default();
         let parts = owners.iter().map(|owner| PartitionState::new(owner, identity)).collect();
-        SendQueues { gap_policy, first_identity: identity, parts, queues, done, spare: Vec::new() }
+        SendQueues { gap_policy, first_identity: identity, parts, queues, done, spare }
     }
 
     /// Adds a partition whose number is above all others.
@@ -99,7 +95,7 @@ impl SendQueues {
 
     fn add_queue(&mut self, shard: ShardId) {
         if !self.queues.iter().any(|queue| queue.shard == shard) {
-            self.queues.push(ShardQueue::new(shard, 0));
+            self.queues.push(ShardQueue::new(shard));
         }
     }
 
@@ -110,10 +106,6 @@ impl SendQueues {
 
     pub fn shard_of(&self, part: usize) -> ShardId {
         self.parts[part].shard
-    }
-
-    pub fn handle_of(&self, part: usize) -> Handle {
-        self.parts[part].handle
     }
 
     /// The shards that need a connection.
@@ -182,23 +174,9 @@ impl SendQueues {
 
     /// Queues a stamped or marked batch, and keeps it until its ack.
     pub fn push(&mut self, part: usize, bytes: Vec<u8>, records: u32) -> Sent {
-        let len = bytes.len();
-        self.add(part, bytes, len, records)
-    }
-
-    /// Counts a batch that the driver has already sent. Its bytes are not kept for resending.
-    pub fn push_sent(&mut self, part: usize, len: usize, records: u32) {
-        self.add(part, Vec::new(), len, records);
-        self.parts[part].in_flight += 1;
-        let queue = self.queue_mut(self.parts[part].shard);
-        queue.batches_sent += 1;
-        assert_eq!(queue.batches_sent, queue.batches.len(), "nothing was left to send before it");
-    }
-
-    fn add(&mut self, part: usize, bytes: Vec<u8>, len: usize, records: u32) -> Sent {
         let known = &mut self.parts[part];
         let sequences = known.identity.as_mut().map(|identity| identity.take(records));
-        let sent = known.count(records, len);
+        let sent = known.count(records);
         let shard = known.shard;
         let batch =
             UnackedBatch { part, sent, bytes, sequences, was_repeated: false, sent_at: None };
@@ -271,8 +249,9 @@ impl SendQueues {
         match answer {
             Ok(response) => {
                 self.parts[at].confirm(&batch);
-                self.release(at, &response);
-                self.finish(batch, Ok(met(&response, Some(response.base))));
+                self.release(at, response.level_met);
+                let met = Met { base: Some(response.base), level_met: response.level_met };
+                self.finish(batch, Ok(met));
             }
             Err(error) => {
                 self.refused(batch, error);
@@ -362,15 +341,7 @@ impl SendQueues {
         self.parts[at].awaits_control = answer.as_ref().is_err_and(ServerError::asks_to_reconnect);
         match answer? {
             Some(epoch) => self.renewed(at, epoch),
-            None => {
-                let durable = ProduceResponse {
-                    base: Offset::ZERO,
-                    append_time: -1,
-                    level_met: AckLevel::Durable,
-                    log_start: Offset::ZERO,
-                };
-                self.release(at, &durable);
-            }
+            None => self.release(at, AckLevel::Durable),
         }
         self.request_followup(at);
         Ok(())
@@ -395,11 +366,11 @@ impl SendQueues {
 
     /// Acks a partition's held batches at the level of a later batch. They precede it in the log,
     /// so they have reached that level too.
-    fn release(&mut self, part: usize, later: &ProduceResponse) {
+    fn release(&mut self, part: usize, level_met: AckLevel) {
         self.parts[part].attempts = 0;
         let mut held = std::mem::take(&mut self.parts[part].held);
         for (batch, refused) in held.drain(..) {
-            self.finish(batch, refused.map_or(Ok(met(later, None)), Err));
+            self.finish(batch, refused.map_or(Ok(Met { base: None, level_met }), Err));
         }
         self.parts[part].held = held; // keeps its memory
     }
@@ -413,17 +384,7 @@ impl SendQueues {
         self.done.push_back(CompletedBatch { sent, result, was_repeated, bytes });
     }
 
-    /// Number of batches that [`Self::take_done`] will return.
-    pub fn done(&self) -> usize {
-        self.done.len()
-    }
-
-    /// Drains the completed batches, in send order within each partition.
-    pub fn take_done(&mut self) -> impl Iterator<Item = CompletedBatch> + '_ {
-        self.done.drain(..)
-    }
-
-    /// Takes the next completed batch.
+    /// Takes the next completed batch, in send order within each partition.
     pub fn next_done(&mut self) -> Option<CompletedBatch> {
         self.done.pop_front()
     }
@@ -512,19 +473,5 @@ impl SendQueues {
         let sent = self.queues.iter().flat_map(|queue| &queue.batches);
         let retries = self.parts.iter().flat_map(|part| &part.retries);
         held.chain(retries).chain(sent).map(|batch| &batch.sent)
-    }
-
-    /// Number of records pushed, acked or not.
-    pub fn records(&self) -> u64 {
-        self.parts.iter().map(|part| part.records).sum()
-    }
-}
-
-fn met(response: &ProduceResponse, base: Option<Offset>) -> Met {
-    Met {
-        base,
-        append_time: response.append_time,
-        level_met: response.level_met,
-        log_start: response.log_start,
     }
 }

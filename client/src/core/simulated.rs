@@ -133,7 +133,7 @@ impl World {
     fn new(takes_only_zero: bool) -> World {
         let identity = ProducerIdentity::new(InitProducerResponse { producer_id: 7, epoch: 0 });
         let owners = owners(0);
-        let sending = SendQueues::new(&owners, Some(identity), GapPolicy::SendAgain, 0);
+        let sending = SendQueues::new(&owners, Some(identity), GapPolicy::SendAgain);
         World {
             sending,
             logs: owners.iter().map(|_| Log { takes_only_zero, ..Log::default() }).collect(),

@@ -18,7 +18,6 @@ use ringlog_wire::protocol::stats::{StatsRequest, flags};
 use ringlog_wire::protocol::topics::{
     AlterRequest, CreateRequest, CreateResponse, DeleteRequest, DescribeRequest,
 };
-use ringlog_wire::types::Offset;
 
 /// Extra timeout per partition of a new topic, whose files the server creates and syncs.
 const CREATE_TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
@@ -53,18 +52,18 @@ impl<N: Net> Session<N> {
         self.settings().options.request_timeout
     }
 
-    /// Creates a topic. Returns its id and the server's notices about its config.
+    /// Creates a topic. Returns the server's notices about its config.
     pub async fn create_topic(
         &mut self,
         name: &str,
         partitions: u32,
         configs: &[(&str, &str)],
-    ) -> Result<([u8; 16], Vec<String>), Error> {
+    ) -> Result<Vec<String>, Error> {
         self.forget(name);
         let request = CreateRequest { name, partitions, configs: configs.to_vec() };
         let timeout = self.timeout() + CREATE_TIMEOUT_PER_PARTITION * partitions;
         let created: CreateResponse<'_> = self.command(&request, timeout).await?.response()?;
-        Ok((created.id, owned_notices(&created.notices)))
+        Ok(owned_notices(&created.notices))
     }
 
     /// Creates a topic unless it exists.
@@ -137,17 +136,6 @@ impl<N: Net> Session<N> {
             // Negative timestamps are sentinels, and no record is older than 1970.
             OffsetSpec::Time(time) => to_ms(time).max(0),
         };
-        self.offset_or_end(topic, partition, timestamp, isolation).await
-    }
-
-    /// Resolves a ListOffsets timestamp to an offset, or to the log's end if no record matches.
-    pub async fn offset_or_end(
-        &mut self,
-        topic: &str,
-        partition: u32,
-        timestamp: i64,
-        isolation: Isolation,
-    ) -> Result<i64, Error> {
         match self.list_offsets(topic, partition, timestamp, isolation).await?.offset {
             -1 => Ok(self.list_offsets(topic, partition, special::LATEST, isolation).await?.offset),
             offset => Ok(offset),
@@ -177,11 +165,11 @@ impl<N: Net> Session<N> {
         topic: &str,
         partition: u32,
         before: i64,
-    ) -> Result<Offset, Error> {
+    ) -> Result<i64, Error> {
         // A retry with -1 (the high watermark) could delete records appended after the first try.
         let repeatable = before >= 0;
         let request = |owner: PartitionMeta| DeleteRecordsRequest { handle: owner.handle, before };
         let link = self.call_owner(topic, partition, repeatable, request).await?;
-        Ok(link.response::<DeleteRecordsResponse>()?.start)
+        Ok(link.response::<DeleteRecordsResponse>()?.start.get())
     }
 }

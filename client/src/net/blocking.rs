@@ -1,5 +1,6 @@
-//! Blocking sockets, for `raw`. A round trip costs one `writev` and one `read`, and needs no epoll
-//! instance. Futures over `BlockingNet` wait inside these calls, so one poll completes them.
+//! Blocking sockets, for a single connection. A round trip costs one `writev` and one `read`, and
+//! needs no epoll instance. Futures over `BlockingNet` wait inside these calls, so one poll
+//! completes them.
 
 use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -7,12 +8,11 @@ use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use super::channel::Channel;
 use super::link::Link;
-use super::transport::{Received, dial};
+use super::transport::dial;
 use super::{Net, Stream, Timer};
 use crate::core::error::Error;
-use crate::core::machine::{Answer, Machine};
+use crate::core::machine::Answer;
 
 /// `SO_SNDTIMEO`. A write that blocks this long reads pending responses before it continues,
 /// because the server may have stopped reading until they are taken.
@@ -57,11 +57,31 @@ fn context() -> Context<'static> {
 }
 
 impl Link<Blocking> {
-    /// Sends the queued request, followed by `batch`.
-    pub(crate) fn send(&mut self, mut batch: &[u8]) -> Result<(), Error> {
-        let timeout = self.request_timeout();
-        let sent = self.stream.send_all(&mut self.machine, &mut batch, timeout);
-        sent.map_err(|error| Error::io(self.address(), "sending", error))
+    /// Sends the queued request, followed by `batch`. Times out when no byte was sent or received
+    /// for the request timeout.
+    pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Error> {
+        self.send_all(batch).map_err(|error| Error::io(self.address(), "sending", error))
+    }
+
+    fn send_all(&mut self, mut tail: &[u8]) -> io::Result<()> {
+        let (cx, timeout) = (&mut context(), self.request_timeout());
+        let Link { stream, machine, .. } = self;
+        let mut last_progress = Instant::now();
+        while !machine.output().is_empty() || !tail.is_empty() {
+            if let Poll::Ready(sent) = stream.poll_output(cx, machine, tail)? {
+                tail = tail.get(sent..).unwrap_or_default();
+                last_progress = Instant::now();
+                continue;
+            }
+            stream.socket().set_deadline(Duration::ZERO);
+            while let Poll::Ready(1..) = stream.poll_input(cx, machine)? {
+                last_progress = Instant::now();
+            }
+            if last_progress.elapsed() >= timeout {
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+        }
+        Ok(())
     }
 
     /// Waits up to `timeout` for the next response. A timeout loses no bytes.
@@ -71,57 +91,6 @@ impl Link<Blocking> {
             Poll::Ready(answer) => answer.map(Some),
             Poll::Pending => Ok(None),
         }
-    }
-}
-
-/// A blocking socket, bare or inside a [`Channel`].
-trait BlockingStream: Stream {
-    fn blocking(&mut self) -> &mut Blocking;
-
-    /// See [`Blocking::send`]. `tail` shrinks to the part that is not sent.
-    fn send_all(
-        &mut self,
-        machine: &mut Machine,
-        tail: &mut &[u8],
-        patience: Duration,
-    ) -> io::Result<()> {
-        let mut last_progress = Instant::now();
-        while !machine.output().is_empty() || !tail.is_empty() {
-            if let Poll::Ready(sent) = self.poll_output(&mut context(), machine, tail)? {
-                *tail = tail.get(sent..).unwrap_or_default();
-                last_progress = Instant::now();
-                continue;
-            }
-            while let Received::Bytes(_) = self.receive_within(machine, Duration::ZERO)? {
-                last_progress = Instant::now();
-            }
-            if last_progress.elapsed() >= patience {
-                return Err(io::ErrorKind::TimedOut.into());
-            }
-        }
-        Ok(())
-    }
-
-    /// See [`Blocking::receive`].
-    fn receive_within(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
-        self.blocking().set_deadline(timeout);
-        Ok(match self.poll_input(&mut context(), machine)? {
-            Poll::Ready(0) => Received::Closed,
-            Poll::Ready(len) => Received::Bytes(len),
-            Poll::Pending => Received::Nothing,
-        })
-    }
-}
-
-impl BlockingStream for Channel<Blocking> {
-    fn blocking(&mut self) -> &mut Blocking {
-        self.socket()
-    }
-}
-
-impl BlockingStream for Blocking {
-    fn blocking(&mut self) -> &mut Blocking {
-        self
     }
 }
 
@@ -138,27 +107,11 @@ pub struct Blocking {
 }
 
 impl Blocking {
-    pub fn new(stream: TcpStream) -> io::Result<Blocking> {
+    fn new(stream: TcpStream) -> io::Result<Blocking> {
         stream.set_nodelay(true)?;
         stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
         stream.set_read_timeout(None)?;
         Ok(Blocking { stream, read_timeout: None, deadline: None, remaining: Duration::ZERO })
-    }
-
-    /// Sends the machine's output, then `tail`. Times out when no byte was sent or received for
-    /// `patience`.
-    pub fn send(
-        &mut self,
-        machine: &mut Machine,
-        mut tail: &[u8],
-        patience: Duration,
-    ) -> io::Result<()> {
-        self.send_all(machine, &mut tail, patience)
-    }
-
-    /// Waits up to `timeout` for bytes. With zero it does not block.
-    pub fn receive(&mut self, machine: &mut Machine, timeout: Duration) -> io::Result<Received> {
-        self.receive_within(machine, timeout)
     }
 
     fn set_deadline(&mut self, timeout: Duration) {

@@ -50,7 +50,7 @@ impl<S: Stream> Link<S> {
     pub async fn open<N: Net<Stream = S>>(
         net: &N,
         endpoint: Endpoint<'_>,
-        mut tell: impl FnMut(&str),
+        tell: fn(&str),
     ) -> Result<Link<S>, Error> {
         let Endpoint { address, bootstrap, options, security, hello_timeout: timeout } = endpoint;
         let failed = |error: io::Error| Error::io(address, "connecting", error);
@@ -144,11 +144,6 @@ impl<S: Stream> Link<S> {
         Ok(ticket)
     }
 
-    /// Makes the link skip the response to this request.
-    pub fn abandon(&mut self, ticket: Ticket) {
-        self.machine.abandon(ticket);
-    }
-
     /// Writes the queued request. `batch` is not copied.
     pub fn poll_send(&mut self, cx: &mut Context<'_>, batch: &[u8]) -> Poll<Result<(), Error>> {
         while !self.is_sent() {
@@ -173,7 +168,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// Takes the next response from the input buffer, without reading from the socket.
-    pub fn buffered(&mut self) -> Result<Option<Answer>, Error> {
+    fn buffered(&mut self) -> Result<Option<Answer>, Error> {
         let answer = self.machine.next_answer().map_err(|error| self.protocol_error(error))?;
         self.has_progressed |= answer.is_some();
         Ok(answer)
@@ -195,7 +190,7 @@ impl<S: Stream> Link<S> {
     ) -> Result<(), Error> {
         let ticket = self.queue(request)?;
         let Some(answer) = net.round_trip(self, within).await? else {
-            self.abandon(ticket);
+            self.machine.abandon(ticket);
             return Err(self.timed_out(R::API, within));
         };
         self.require_ok(&answer)

@@ -15,17 +15,12 @@ pub struct Topic {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Metadata {
-    pub cluster_id: String,
-    pub server_id: i32,
     topics: BTreeMap<String, Topic>,
 }
 
 impl Metadata {
     /// Updates the topics in a response, and removes those that the server does not know.
     pub fn update(&mut self, response: &MetadataResponse<'_>) {
-        self.cluster_id.clear();
-        self.cluster_id.push_str(response.cluster_id);
-        self.server_id = response.server_id;
         for topic in &response.topics {
             if topic.error != 0 && topic.partitions.is_empty() {
                 self.topics.remove(topic.name);

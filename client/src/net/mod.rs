@@ -1,4 +1,4 @@
-//! The client stack under the async API, the blocking API and `raw`.
+//! The client stack under the async API, the blocking API and `internals`.
 //!
 //! [`link`] is one connection, [`session`] routes and retries requests, and [`admin`] has the admin
 //! requests. All are generic over [`Net`], which provides sockets and timers:
@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | [`tokio`] | the tokio runtime | the async API |
 //! | [`polled`] | `epoll_wait`, for all sockets of a producer or consumer | the blocking API |
-//! | [`blocking`] | `read` and `write`, on one socket at a time | `raw` |
+//! | [`blocking`] | `read` and `write`, on one socket at a time | group members, `internals` |
 
 pub mod admin;
 pub mod backoff;

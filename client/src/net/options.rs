@@ -3,16 +3,12 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::transport::Transport;
-
 /// Settings for all connections of a client.
 #[derive(Clone)]
 pub struct Options {
     /// The name that the server logs for this client.
     pub client_name: String,
     pub token: Option<String>,
-    #[doc(hidden)]
-    pub transport: Transport,
     pub connect_timeout: Duration,
     pub request_timeout: Duration,
     /// The most in-flight requests per connection. The server may set a lower limit.
@@ -25,7 +21,6 @@ impl fmt::Debug for Options {
         f.debug_struct("Options")
             .field("client_name", &self.client_name)
             .field("token", &self.token.as_ref().map(|_| "<hidden>"))
-            .field("transport", &self.transport)
             .field("connect_timeout", &self.connect_timeout)
             .field("request_timeout", &self.request_timeout)
             .field("in_flight_max", &self.in_flight_max)
@@ -38,7 +33,6 @@ impl Default for Options {
         Options {
             client_name: concat!("ringlog-client ", env!("CARGO_PKG_VERSION")).to_owned(),
             token: None,
-            transport: Transport::Blocking,
             connect_timeout: Duration::from_secs(5),
             request_timeout: Duration::from_secs(30),
             in_flight_max: 64,

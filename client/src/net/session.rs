@@ -20,6 +20,9 @@ use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse, Partit
 use ringlog_wire::protocol::{Api, Request};
 use ringlog_wire::types::ShardId;
 
+/// The retries of a request to a partition's owner. Producers and consumers retry on top of this.
+const REQUEST_RETRIES_MAX: u32 = 6;
+
 #[derive(Clone, Debug)]
 pub struct SessionConfig {
     pub options: Options,
@@ -45,31 +48,9 @@ impl SessionConfig {
     }
 }
 
-/// How a session retries single requests. Producers and consumers retry on top of this.
-#[derive(Clone, Debug)]
-pub struct RetryPolicy {
-    /// Attempts to open a connection.
-    pub connect: Backoff,
-    /// Retries of a request to a partition's owner.
-    pub request: Backoff,
-    /// If true, a request that can't be retried gets a new connection: a pooled one may be dead.
-    pub redial_unless_repeatable: bool,
-}
-
-impl Default for RetryPolicy {
-    fn default() -> RetryPolicy {
-        RetryPolicy {
-            connect: Backoff { attempts_max: 1, ..Backoff::default() },
-            request: Backoff { attempts_max: 6, ..Backoff::default() },
-            redial_unless_repeatable: true,
-        }
-    }
-}
-
 pub struct Session<N: Net> {
     net: N,
     settings: SessionConfig,
-    retries: RetryPolicy,
     routes: Routes,
     /// Pooled connections for single requests, at most one per shard, the most recently used last.
     /// A connection leaves the pool during a call, so cancelling the call closes it.
@@ -84,38 +65,22 @@ impl<N: Net> Session<N> {
         address: &str,
         settings: SessionConfig,
     ) -> Result<Session<N>, Error> {
-        let tell = settings.tell;
-        Session::connect_telling(net, address, settings, tell).await
-    }
-
-    /// Like [`Self::connect`], with `tell` in place of [`SessionConfig::tell`] for this connection.
-    pub async fn connect_telling(
-        net: N,
-        address: &str,
-        settings: SessionConfig,
-        tell: impl FnMut(&str),
-    ) -> Result<Session<N>, Error> {
         let mut addresses: Vec<_> = address.split(',').map(|one| one.trim().to_owned()).collect();
-        let (link, id) = dial_any(&net, &settings, &mut addresses, tell).await?;
+        let (link, id) = dial_any(&net, &settings, &mut addresses).await?;
         let routes = Routes::new(addresses, link.info(), id);
-        let (retries, metadata) = Default::default();
-        Ok(Session { net, settings, retries, routes, links: vec![link], metadata })
+        Ok(Session { net, settings, routes, links: vec![link], metadata: Metadata::default() })
     }
 
-    /// Returns a session with the same server, no connections yet, and the default retry policy.
+    /// Returns a session with the same server, and no connections yet.
     pub fn fork<M: Net>(&self, net: M) -> Session<M> {
-        let (retries, links, metadata) = Default::default();
+        let (links, metadata) = Default::default();
         let (settings, routes) = (self.settings.clone(), self.routes.clone());
-        Session { net, settings, retries, routes, links, metadata }
+        Session { net, settings, routes, links, metadata }
     }
 
     /// Returns true if a server that has fallen silent may be replaced by its standby.
     pub fn may_fail_over(&self) -> bool {
         self.routes.has_standby() || self.info().features & FAILOVER != 0
-    }
-
-    pub fn with_retries(self, retries: RetryPolicy) -> Session<N> {
-        Session { retries, ..self }
     }
 
     pub fn metadata(&self) -> &Metadata {
@@ -145,7 +110,7 @@ impl<N: Net> Session<N> {
     }
 
     /// Puts a connection into the pool.
-    pub fn keep(&mut self, link: Link<N::Stream>) {
+    fn keep(&mut self, link: Link<N::Stream>) {
         self.links.retain(|kept| kept.shard() != link.shard());
         self.links.push(link);
     }
@@ -155,24 +120,8 @@ impl<N: Net> Session<N> {
         self.links.last().expect("a successful call pools its connection")
     }
 
-    /// Takes the most recently used connection out of the pool.
-    pub fn take_last(&mut self) -> Option<Link<N::Stream>> {
-        self.links.pop()
-    }
-
     /// Opens a dedicated connection, verified to have reached this shard of this server.
     pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
-        let mut attempts = 0;
-        loop {
-            attempts += 1;
-            match (self.open_once(shard).await, self.retries.connect.delay(attempts)) {
-                (Err(error), Some(delay)) if error.is_disconnect() => self.net.timer(delay).await,
-                (opened, _) => return opened,
-            }
-        }
-    }
-
-    async fn open_once(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
         for _ in 0..LOOKUPS_MAX {
             let mut failure = None;
             if shard != self.info().shard {
@@ -183,8 +132,8 @@ impl<N: Net> Session<N> {
             }
             // The server may have restarted with other ports, which the bootstrap address
             // advertises.
-            let (settings, addresses) = (&self.settings, self.routes.addresses_mut());
-            let (link, id) = dial_any(&self.net, settings, addresses, settings.tell).await?;
+            let (link, id) =
+                dial_any(&self.net, &self.settings, self.routes.addresses_mut()).await?;
             let has_changed = self.routes.update(link.info(), &id)?;
             if has_changed && self.routes.has_standby() {
                 // A machine that has died does not close its connections.
@@ -209,15 +158,15 @@ impl<N: Net> Session<N> {
         Ok(link)
     }
 
-    /// Takes the connection to a shard out of the pool, or opens one.
+    /// Takes the connection to a shard out of the pool, or opens one. A request that is not
+    /// `repeatable` always gets a new connection, because a pooled one may be dead.
     async fn checkout(
         &mut self,
         shard: ShardId,
         repeatable: bool,
     ) -> Result<Link<N::Stream>, Error> {
-        let may_reuse = repeatable || !self.retries.redial_unless_repeatable;
         match self.links.iter().position(|link| link.shard() == shard) {
-            Some(at) if may_reuse => Ok(self.links.swap_remove(at)),
+            Some(at) if repeatable => Ok(self.links.swap_remove(at)),
             _ => self.open(shard).await,
         }
     }
@@ -295,6 +244,7 @@ impl<N: Net> Session<N> {
         request: impl Fn(PartitionMeta) -> R,
     ) -> Result<&Link<N::Stream>, Error> {
         let timeout = self.settings.options.request_timeout;
+        let backoff = Backoff { attempts_max: REQUEST_RETRIES_MAX, ..Backoff::default() };
         let mut retries = 0;
         loop {
             let owner = self.partition(topic, partition).await?;
@@ -305,21 +255,15 @@ impl<N: Net> Session<N> {
             };
             let Err(error) = result else { return Ok(self.last()) };
             let is_retriable = error.is_moved() || (repeatable && error.is_retriable());
-            if !is_retriable || !self.back_off(retries).await {
+            let Some(delay) = backoff.delay(retries).filter(|_| is_retriable) else {
                 return Err(error);
-            }
+            };
+            self.net.timer(delay).await;
             if error.is_moved() {
                 self.metadata.forget(topic);
             }
             retries += 1;
         }
-    }
-
-    /// Waits before a request's retry, counted from 0. Returns false if no retry is left.
-    pub async fn back_off(&self, retry: u32) -> bool {
-        let Some(delay) = self.retries.request.delay(retry) else { return false };
-        self.net.timer(delay).await;
-        true
     }
 
     /// Looks up a partition in the metadata cache, and refreshes the topic on a miss.
@@ -352,18 +296,13 @@ impl<N: Net> Session<N> {
         Ok(self.refresh(Some(&[name])).await?.topic(name))
     }
 
-    /// Like [`Self::topic`], and fails if the name now belongs to a topic with another id.
-    pub async fn same_topic(&mut self, name: &str, id: [u8; 16]) -> Result<Option<&Topic>, Error> {
-        match self.topic(name).await? {
-            Some(topic) if topic.id != id => Err(Error::TopicReplaced { topic: name.to_owned() }),
-            topic => Ok(topic),
-        }
-    }
-
     /// Refreshes the metadata of the topic with this id, and returns its partitions in index order.
     pub async fn owners(&mut self, name: &str, id: [u8; 16]) -> Result<Vec<PartitionMeta>, Error> {
-        let missing = || Error::NoPartition { topic: name.to_owned(), partition: 0 };
-        Ok(self.same_topic(name, id).await?.ok_or_else(missing)?.partitions.clone())
+        match self.topic(name).await? {
+            Some(topic) if topic.id == id => Ok(topic.partitions.clone()),
+            Some(_) => Err(Error::TopicReplaced { topic: name.to_owned() }),
+            None => Err(Error::NoPartition { topic: name.to_owned(), partition: 0 }),
+        }
     }
 
     pub fn forget(&mut self, topic: &str) {
@@ -387,11 +326,11 @@ async fn dial_any<N: Net>(
     net: &N,
     settings: &SessionConfig,
     addresses: &mut [String],
-    mut tell: impl FnMut(&str),
 ) -> Result<(Link<N::Stream>, ServerId), Error> {
     let mut failures = Vec::new();
     for (at, address) in addresses.iter().enumerate() {
-        match dial(net, settings.endpoint(address, address, addresses.len() > 1), &mut tell).await {
+        let endpoint = settings.endpoint(address, address, addresses.len() > 1);
+        match dial(net, endpoint, settings.tell).await {
             Ok(opened) => {
                 addresses.rotate_left(at);
                 return Ok(opened);
@@ -410,7 +349,7 @@ fn is_refused(error: &Error) -> bool {
 async fn dial<N: Net>(
     net: &N,
     endpoint: Endpoint<'_>,
-    tell: impl FnMut(&str),
+    tell: fn(&str),
 ) -> Result<(Link<N::Stream>, ServerId), Error> {
     let mut link = Link::open(net, endpoint, tell).await?;
     link.call(net, &ServerId::request(), endpoint.options.request_timeout).await?;

@@ -6,23 +6,6 @@ use std::time::Duration;
 
 use socket2::{SockAddr, SockRef};
 
-/// Has no effect: both variants select blocking sockets.
-#[doc(hidden)]
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Transport {
-    Blocking,
-    Uring,
-}
-
-/// The result of a receive.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Received {
-    Bytes(usize),
-    /// The timeout expired.
-    Nothing,
-    Closed,
-}
-
 /// Tries each address that the name resolves to, and returns the first that accepts.
 pub(crate) fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");

@@ -86,7 +86,7 @@ impl<N: Net> SendTask<N> {
             topic_id: topic.id,
             config,
             buffer,
-            sending: SendQueues::new(&topic.partitions, identity, policy, 0),
+            sending: SendQueues::new(&topic.partitions, identity, policy),
             links: Vec::new(),
             unacked: topic.partitions.iter().map(|_| VecDeque::new()).collect(),
             growth: PartitionCount::new(topic.id, topic.partitions.len()),

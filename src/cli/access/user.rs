@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use clap::{Args, Subcommand};
-use ringlog_client::files;
+use ringlog_client::internals::files;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes};
 use serde_json::json;

@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, Connection};
 use ringlog_kafka::messages::OffsetFetchRequest;
 use ringlog_kafka::{ApiKey, ApiRequest, Code, RequestHead, Response};
 
 use super::ServerArgs;
 use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
-use crate::client::{Client, Connection, Error};
 use crate::protocol::api::Request;
 use crate::protocol::groups::GroupsFrame;
 use crate::protocol::hello::features;
@@ -32,7 +33,7 @@ pub struct CoordinatorClient {
 
 impl CoordinatorClient {
     pub fn connect(server: &ServerArgs) -> Result<CoordinatorClient, Failure> {
-        let mut client = server.connect_raw()?;
+        let client = server.connect()?;
         if client.info().features & features::GROUPS == 0 {
             let address = &server.address;
             return Err(Failure(format!(
@@ -47,6 +48,11 @@ impl CoordinatorClient {
         })
     }
 
+    /// The client, for requests that are not the coordinator's.
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
     pub fn require_transactions(&self) -> Result<(), Failure> {
         if self.client.info().features & features::TRANSACTIONS == 0 {
             return Err(Failure("the server is too old for transactions: upgrade it".into()));
@@ -54,7 +60,7 @@ impl CoordinatorClient {
         Ok(())
     }
 
-    fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
+    fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Cause> {
         loop {
             let Err(error) = self.try_call(request) else { return Ok(()) };
             let is_late = self.lost_at.get_or_insert_with(Instant::now).elapsed() > self.patience;
@@ -65,7 +71,7 @@ impl CoordinatorClient {
         }
     }
 
-    fn try_call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Error> {
+    fn try_call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Cause> {
         if self.lost_at.is_some() {
             self.connection = self.client.open(self.client.info().shard)?;
         }

@@ -10,11 +10,12 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ringlog_client::{ClientBuilder, Security, blocking};
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Backoff, Cause};
+use ringlog_client::{ClientBuilder, Security};
 
 use super::Failure;
 use super::output::eprint_line;
-use crate::client::{Backoff, Client, Error, Options};
 use crate::protocol::hello::features::FAILOVER;
 use security::SecurityArgs;
 
@@ -23,6 +24,8 @@ const CLIENT_NAME: &str = concat!("ringlog ", env!("CARGO_PKG_VERSION"));
 
 /// Time allowed for a local server to start listening.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(2);
+/// After this time of failed attempts, the last error is printed.
+const CONNECT_WARN_AFTER: Duration = Duration::from_secs(3);
 /// Time allowed for a server to restart.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(8);
 /// Time allowed for a standby to take over.
@@ -73,14 +76,35 @@ pub fn failed(error: ringlog_client::Error) -> Failure {
 
 impl ServerArgs {
     /// Connects with a single attempt, so that a wrong address is reported at once.
-    pub fn connect(&self) -> Result<blocking::Client, Failure> {
-        let builder = self.builder()?;
-        let dial = || builder.connect(&self.address);
-        self.wait_for_listener(dial, |error| error.cause().is_some_and(is_refused)).map_err(
-            |error| {
-                error.cause().map_or_else(|| failed(error.clone()), |cause| self.explain(cause))
-            },
-        )
+    pub fn connect(&self) -> Result<Client, Failure> {
+        self.connect_with_attempts(1)
+    }
+
+    /// Connects with a backoff. If a local server refuses the connection, it is always retried for
+    /// [`STARTUP_TIMEOUT`]: a script may have started it one line earlier with `ringlog serve &`.
+    pub fn connect_with_attempts(&self, attempts_max: u32) -> Result<Client, Failure> {
+        let (builder, backoff) = (self.builder()?, Backoff { attempts_max, ..Backoff::default() });
+        let (began, mut attempts, mut has_warned) = (Instant::now(), 0, false);
+        loop {
+            let error = match builder.connect(&self.address) {
+                Ok(client) => return Ok(client),
+                Err(error) => error,
+            };
+            let Some(cause) = error.cause() else { return Err(failed(error)) };
+            attempts += 1;
+            let may_start =
+                is_refused(cause) && self.is_local() && began.elapsed() < STARTUP_TIMEOUT;
+            let delay = match backoff.delay(attempts) {
+                Some(delay) if cause.is_disconnect() => delay,
+                _ if may_start => STARTUP_TIMEOUT / 40,
+                _ => return Err(self.explain(cause)),
+            };
+            if !has_warned && began.elapsed() >= CONNECT_WARN_AFTER {
+                eprint_line(&format!("{cause}; still trying"));
+                has_warned = true;
+            }
+            std::thread::sleep(delay);
+        }
     }
 
     fn has_several_addresses(&self) -> bool {
@@ -94,10 +118,9 @@ impl ServerArgs {
     }
 
     /// Connects a client whose consumers outlast a restart or a failover.
-    pub fn connect_patiently(&self) -> Result<ringlog_client::Result<blocking::Client>, Failure> {
-        let connect = |builder: ClientBuilder<blocking::Client>, time| {
-            builder.reconnect(time).connect(&self.address)
-        };
+    pub fn connect_patiently(&self) -> Result<ringlog_client::Result<Client>, Failure> {
+        let connect =
+            |builder: ClientBuilder<Client>, time| builder.reconnect(time).connect(&self.address);
         let first = connect(self.builder()?, self.patience(0));
         let patience = first.as_ref().map(|client| self.patience(client.info().features));
         match patience {
@@ -106,9 +129,9 @@ impl ServerArgs {
         }
     }
 
-    pub fn builder(&self) -> Result<ClientBuilder<blocking::Client>, Failure> {
+    pub fn builder(&self) -> Result<ClientBuilder<Client>, Failure> {
         let security = self.security()?.clone();
-        Ok(blocking::Client::builder().name(CLIENT_NAME).tell(eprint_line).security(security))
+        Ok(Client::builder().name(CLIENT_NAME).tell(eprint_line).security(security))
     }
 
     fn security(&self) -> Result<&Security, Failure> {
@@ -119,22 +142,6 @@ impl ServerArgs {
         Ok(self.loaded.get_or_init(|| security))
     }
 
-    /// Like [`Self::connect`], for requests that only [`crate::client`] offers.
-    pub fn connect_raw(&self) -> Result<Client, Failure> {
-        self.connect_with(Backoff { attempts_max: 1, ..Backoff::default() })
-    }
-
-    /// Connects with retries. The client also uses `backoff` to reconnect.
-    pub fn connect_with(&self, backoff: Backoff) -> Result<Client, Failure> {
-        let security = self.security()?;
-        let dial = || {
-            let options = Options { client_name: CLIENT_NAME.to_owned(), ..Options::default() };
-            let (security, backoff) = (security.clone(), backoff.clone());
-            Client::connect_secured(&self.address, options, security, backoff, &mut eprint_line)
-        };
-        self.wait_for_listener(dial, is_refused).map_err(|error| self.explain(&error))
-    }
-
     /// Explains an empty list to a client that has logged in: ACLs may have emptied it.
     pub(super) fn note_filtered(&self, items: &str) {
         if self.security.user.is_some() || self.security.client_cert.is_some() {
@@ -143,23 +150,23 @@ impl ServerArgs {
     }
 
     /// Adds advice to a connection error.
-    fn explain(&self, error: &Error) -> Failure {
+    fn explain(&self, error: &Cause) -> Failure {
         let is_closed = match error {
-            Error::Io { source, .. } => source.kind() == ErrorKind::ConnectionReset,
-            _ => matches!(error, Error::Closed { .. }),
+            Cause::Io { source, .. } => source.kind() == ErrorKind::ConnectionReset,
+            _ => matches!(error, Cause::Closed { .. }),
         };
         let advice = match error {
-            Error::Server(_) if error.is_authentication_failure() => {
+            Cause::Server(_) if error.is_authentication_failure() => {
                 let has_file = self.security.password_file.is_some();
                 let hint = if has_file { PASSWORD_FILE_HINT } else { LOGIN_HINT };
                 return Failure(format!("{error}\n{hint}"));
             }
             // The error of a TLS handshake says why the server may have closed the connection.
-            Error::Io { source, .. } if source.kind() == ErrorKind::UnexpectedEof => {
+            Cause::Io { source, .. } if source.kind() == ErrorKind::UnexpectedEof => {
                 return Failure(error.to_string());
             }
-            Error::Protocol { .. } => "That is not a ringlog server.",
-            Error::TimedOut { .. } => {
+            Cause::Protocol { .. } => "That is not a ringlog server.",
+            Cause::TimedOut { .. } => {
                 "It accepted the connection but did not respond: it hangs, or is not a ringlog \
                  server."
             }
@@ -177,24 +184,6 @@ impl ServerArgs {
         Failure(format!("{error}\n{advice} {SERVER_FLAG_HINT}"))
     }
 
-    /// Retries for up to [`STARTUP_TIMEOUT`] if a local server refuses the connection: a script may
-    /// have started it one line earlier with `ringlog serve &`.
-    fn wait_for_listener<C, E>(
-        &self,
-        dial: impl Fn() -> Result<C, E>,
-        is_refused: impl Fn(&E) -> bool,
-    ) -> Result<C, E> {
-        let began = Instant::now();
-        loop {
-            let dialled = dial();
-            let may_start = dialled.as_ref().err().is_some_and(&is_refused) && self.is_local();
-            if !may_start || began.elapsed() >= STARTUP_TIMEOUT {
-                return dialled;
-            }
-            std::thread::sleep(STARTUP_TIMEOUT / 40);
-        }
-    }
-
     fn is_local(&self) -> bool {
         let first = self.address.split(',').next().unwrap_or_default();
         let host = first.rsplit_once(':').map_or("", |(host, _)| host);
@@ -203,8 +192,8 @@ impl ServerArgs {
     }
 }
 
-fn is_refused(error: &Error) -> bool {
-    matches!(error, Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
+fn is_refused(error: &Cause) -> bool {
+    matches!(error, Cause::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
 #[cfg(test)]

@@ -5,9 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::Error;
+use ringlog_client::blocking::Client;
+
+use super::failed;
 use crate::cli::Failure;
 use crate::cli::output::{eprint_line, render};
-use crate::client::{Client, Error};
 use crate::errors::ErrorCode;
 
 /// The partitions that a command works on.
@@ -28,12 +31,11 @@ pub struct OfflinePartitions {
 
 /// Selects the named partition, or all. Fails if a named partition is offline.
 pub fn selected(
-    client: &mut Client,
+    client: &Client,
     topic: &str,
     partition: Option<u32>,
 ) -> Result<SelectedPartitions, Failure> {
-    let metadata = client.refresh(Some(&[topic]))?;
-    let Some(known) = metadata.topic(topic) else {
+    let Some(known) = client.topic_metadata(topic).map_err(failed)? else {
         return Err(Failure(format!(
             "there is no topic {topic}. `ringlog topic create {topic}` creates it, `ringlog topic \
              list` shows all topics"
@@ -74,7 +76,7 @@ pub fn selected(
 }
 
 /// The state of each partition as the server describes it. Empty if the request fails.
-pub fn states(client: &mut Client, topic: &str) -> BTreeMap<u32, String> {
+pub fn states(client: &Client, topic: &str) -> BTreeMap<u32, String> {
     let described = client.describe_topic(topic).map(|topic| topic.partitions);
     described.unwrap_or_default().into_iter().map(|one| (one.index, one.state)).collect()
 }
@@ -100,15 +102,16 @@ impl SelectedPartitions {
     /// storage error is left out.
     pub fn each<T>(
         mut self,
-        client: &mut Client,
-        ask: impl Fn(&mut Client, u32) -> Result<T, Error>,
+        ask: impl Fn(u32) -> Result<T, Error>,
         show: impl Fn(u32, T) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         for partition in self.served {
-            match ask(client, partition) {
+            match ask(partition) {
                 Ok(answer) => show(partition, answer)?,
-                Err(error) if is_storage_error(&error) => self.offline.add(partition, &error),
-                Err(error) => return Err(error.into()),
+                Err(error) if is_storage_error(&error) => {
+                    self.offline.add(partition, &failed(error).0)
+                }
+                Err(error) => return Err(failed(error)),
             }
         }
         self.offline.end()

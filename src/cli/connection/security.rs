@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
-use ringlog_client::{Security, Tls, files};
+use ringlog_client::internals::files;
+use ringlog_client::{Security, Tls};
 
 use crate::cli::Failure;
 

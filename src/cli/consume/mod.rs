@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use ringlog_client::internals::Backoff;
 use ringlog_client::{Error, ErrorKind, Isolation};
 
 use self::bounds::PartitionBounds;
@@ -23,7 +24,6 @@ use super::connection::partitions::{self, SelectedPartitions};
 use super::connection::{ServerArgs, failed};
 use super::output::{StdoutWriter, eprint_line, exit_on_hangup};
 use super::{Failure, args, interrupt};
-use crate::client::Backoff;
 
 /// How long the command tries to reconnect without `--follow`.
 const RECONNECT_BRIEFLY: Duration = Duration::from_millis(150);
@@ -191,9 +191,8 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
 impl ConsumeArgs {
     fn select_partitions(&self) -> Result<SelectedPartitions, Failure> {
         let attempts_max = if self.follow { Backoff::default().attempts_max } else { 3 };
-        let mut client =
-            self.server.connect_with(Backoff { attempts_max, ..Backoff::default() })?;
-        partitions::selected(&mut client, &self.topic, self.partition)
+        let client = self.server.connect_with_attempts(attempts_max)?;
+        partitions::selected(&client, &self.topic, self.partition)
     }
 
     /// Converts a member's error. A missing topic gets the command line's advice.

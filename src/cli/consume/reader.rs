@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_client::blocking::{Client, Consumer, GroupMember};
+use ringlog_client::blocking::{Client, Consumer};
+use ringlog_client::internals::{Cause, GroupMember, METADATA_MAX_AGE};
 use ringlog_client::{Error, ErrorKind, Isolation, Position, Start};
 
 use super::ConsumeArgs;
@@ -19,7 +20,6 @@ use crate::cli::connection::failed;
 use crate::cli::connection::partitions::OfflinePartitions;
 use crate::cli::interrupt;
 use crate::cli::output::{StdoutWriter, eprint_line};
-use crate::client::{self, METADATA_MAX_AGE};
 use crate::errors::ErrorCode;
 
 /// Polling interval for signals and rebalances.
@@ -44,7 +44,7 @@ impl From<Error> for ReadError {
     }
 }
 
-fn fatal(error: client::Error) -> ReadError {
+fn fatal(error: Cause) -> ReadError {
     ReadError { message: error.to_string(), is_retriable: false, offline: None }
 }
 
@@ -180,7 +180,7 @@ impl TopicReader<'_> {
     fn open(&self, mut partitions: Vec<u32>, is_scan: bool) -> Result<Option<Consumer>, ReadError> {
         let ConsumeArgs { topic, isolation, skip_damage, epoch, .. } = self.args;
         if self.client.describe_topic(topic)?.id != self.topic_id {
-            return Err(fatal(client::Error::TopicReplaced { topic: topic.clone() }));
+            return Err(fatal(Cause::TopicReplaced { topic: topic.clone() }));
         }
         partitions.retain(|partition| self.offline.why(*partition).is_none());
         if partitions.is_empty() {
@@ -216,7 +216,7 @@ impl TopicReader<'_> {
                 if offset > end {
                     let what = format!("this is after the end of the log, which is {end}");
                     let topic = topic.clone();
-                    return Err(fatal(client::Error::Records { topic, partition, offset, what }));
+                    return Err(fatal(Cause::Records { topic, partition, offset, what }));
                 }
             }
             self.progress.start_at(partition, (offset, last_epoch));

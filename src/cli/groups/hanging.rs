@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::blocking::Client;
 use ringlog_kafka::messages::{DescribeProducersRequest, ProducersRequestTopic};
 use ringlog_kafka::{ApiKey, RequestHead, Response};
 
 use crate::cli::Failure;
-use crate::client::Client;
+use crate::cli::connection::failed;
 use crate::errors::ErrorCode;
 use crate::protocol::groups::GroupsFrame;
 use crate::types::ShardId;
@@ -28,10 +29,10 @@ pub(super) struct PartitionTransaction {
 
 /// The open transactions of all partitions that the client may read.
 pub(super) fn open_in_partitions(
-    client: &mut Client,
+    client: &Client,
 ) -> Result<BTreeSet<PartitionTransaction>, Failure> {
     let mut open = BTreeSet::new();
-    for (name, topic) in client.list_topics()? {
+    for (name, topic) in client.list_topics().map_err(failed)? {
         let mut by_shard: BTreeMap<u16, Vec<i32>> = BTreeMap::new();
         for partition in topic.partitions.iter().filter(|one| one.error == 0) {
             by_shard.entry(partition.shard.0).or_default().push(partition.index as i32);
@@ -50,17 +51,17 @@ pub(super) fn open_in_partitions(
 
 /// Returns `None` if the server is too old for the question.
 fn open_in(
-    client: &mut Client,
+    client: &Client,
     shard: ShardId,
     asked: ProducersRequestTopic,
 ) -> Result<Option<Vec<PartitionTransaction>>, Failure> {
     let topic = asked.name.clone();
     let request = HEAD.request("ringlog", &DescribeProducersRequest { topics: vec![asked] }.into());
-    let connection = match client.call(shard, &GroupsFrame(&request.bytes)) {
+    let body = match client.call(shard, &GroupsFrame(&request.bytes)) {
         Err(error) if error.server_code() == Some(ErrorCode::InvalidRequest) => return Ok(None),
-        answered => answered?,
+        answered => answered.map_err(failed)?,
     };
-    let Response::DescribeProducers(response) = HEAD.read_response(connection.body())? else {
+    let Response::DescribeProducers(response) = HEAD.read_response(&body)? else {
         unreachable!("it was read as this API's");
     };
     let mut open = Vec::new();

@@ -97,12 +97,12 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
     let mut coordinator = CoordinatorClient::connect(&args.server)?;
     if args.transactions {
         args.server.note_filtered("transactions");
-        return transactions::run(&mut coordinator, &mut args.server.connect_raw()?, args.json);
+        return transactions::run(&mut coordinator, args.json);
     }
     if let (Some(name), Some(target)) = (&args.group, args.reset.target()) {
-        let (group, client) = (describe(&mut coordinator, name)?, args.server.connect_raw()?);
+        let group = describe(&mut coordinator, name)?;
         let group = group.as_ref();
-        let reset = GroupReset { args: &args.reset, name, group, coordinator, client };
+        let reset = GroupReset { args: &args.reset, name, group, coordinator };
         return reset.run(target, args.json);
     }
     let mut groups = Vec::new();

@@ -16,8 +16,8 @@ use super::{GroupJson, shown, unknown};
 use crate::cli::Failure;
 use crate::cli::args::time::{self, TimeArg};
 use crate::cli::connection::coordinator::CoordinatorClient;
+use crate::cli::connection::failed;
 use crate::cli::output::{eprint_line, print_line, render};
-use crate::client::Client;
 use crate::protocol::offsets::special;
 
 #[derive(Args, Debug)]
@@ -110,7 +110,6 @@ pub(super) struct GroupReset<'a> {
     /// `None` if the group does not exist yet.
     pub(super) group: Option<&'a GroupJson>,
     pub(super) coordinator: CoordinatorClient,
-    pub(super) client: Client,
 }
 
 impl ResetArgs {
@@ -197,13 +196,15 @@ impl<'a> GroupReset<'a> {
     }
 
     fn plan(
-        &mut self,
+        &self,
         target: ResetTarget,
         topic: &'a str,
         partition: u32,
         previous: Option<i64>,
     ) -> Result<OffsetMove<'a>, Failure> {
-        let mut find = |time| self.client.list_offsets(topic, partition, time).map(|at| at.0);
+        let client = self.coordinator.client();
+        let find =
+            |time| client.list_offsets(topic, partition, time).map(|at| at.0).map_err(failed);
         let (start, end) = (find(special::EARLIEST)?, find(special::LATEST)?);
         let wanted = match target {
             ResetTarget::Offset(offset) => offset,

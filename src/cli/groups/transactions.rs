@@ -16,7 +16,6 @@ use super::shown;
 use crate::cli::Failure;
 use crate::cli::connection::coordinator::CoordinatorClient;
 use crate::cli::output::{eprint_line, print_line, render};
-use crate::client::Client;
 
 const OPEN: [TransactionStatus; 4] = [
     TransactionStatus::Ongoing,
@@ -88,18 +87,14 @@ impl TransactionJson {
     }
 }
 
-pub(super) fn run(
-    coordinator: &mut CoordinatorClient,
-    client: &mut Client,
-    json: bool,
-) -> Result<(), Failure> {
+pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(), Failure> {
     coordinator.require_transactions()?;
     // A transaction hangs only if it was open both before and after the coordinator's answer.
-    let mut hanging = open_in_partitions(client)?;
+    let mut hanging = open_in_partitions(coordinator.client())?;
     let open = known(coordinator)?;
     hanging.retain(|part| !open.iter().any(|one| one.includes(part)));
     if !hanging.is_empty() {
-        hanging = &hanging & &open_in_partitions(client)?;
+        hanging = &hanging & &open_in_partitions(coordinator.client())?;
     }
     if json {
         let mut all = open.into_iter().chain(hanging.into_iter().map(Into::into));

@@ -2,12 +2,13 @@
 
 use std::time::Instant;
 
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, METADATA_MAX_AGE};
+use ringlog_client::{Config, Error, Start};
+
 use crate::cli::Failure;
 use crate::cli::connection::partitions::{self, OfflinePartitions};
 use crate::cli::output::{eprint_line, render};
-use crate::client::admin::Config;
-use crate::client::{Client, Error, METADATA_MAX_AGE};
-use crate::protocol::offsets::special;
 
 pub(super) struct Destinations {
     pub(super) partitions: Vec<u32>,
@@ -48,10 +49,10 @@ impl TopicWatch {
     }
 
     pub(super) fn choose(&mut self) -> Result<Destinations, Failure> {
-        let selected = partitions::selected(&mut self.client, &self.topic, self.partition)?;
+        let selected = partitions::selected(&self.client, &self.topic, self.partition)?;
         let (mut partitions, count) = (selected.served, selected.count);
         if self.known.is_some_and(|(id, _)| id != selected.topic_id) {
-            return Err(Error::TopicReplaced { topic: self.topic.clone() }.into());
+            return Err(Cause::TopicReplaced { topic: self.topic.clone() }.into());
         }
         self.known = Some((selected.topic_id, count));
         if partitions.is_empty() {
@@ -67,7 +68,7 @@ impl TopicWatch {
                 eprint_line(&format!("{count} partitions: {chooser} chooses among them"));
                 return Ok(Destinations { partitions, by_key: Some((count, selected.offline)) });
             }
-            partitions = writable(&mut self.client, &self.topic, partitions);
+            partitions = writable(&self.client, &self.topic, partitions);
             if partitions.len() > 1 {
                 eprint_line(&format!(
                     "{} partitions: batches go to them in turn",
@@ -79,14 +80,14 @@ impl TopicWatch {
     }
 
     /// The topic's settings. They are empty for a user who may not read them.
-    pub(super) fn configs(&mut self) -> Result<Vec<Config>, Error> {
+    pub(super) fn configs(&self) -> Result<Vec<Config>, Error> {
         Ok(self.client.describe_topic(&self.topic)?.configs)
     }
 
     /// The log end offset of the only destination; `None` if there are several.
-    pub(super) fn log_end(&mut self, destinations: &Destinations) -> Result<Option<i64>, Error> {
+    pub(super) fn log_end(&self, destinations: &Destinations) -> Result<Option<i64>, Error> {
         let [only] = *destinations.partitions else { return Ok(None) };
-        Ok(Some(self.client.list_offsets(&self.topic, only, special::LATEST)?.0))
+        self.client.offset_at(&self.topic, only, &Start::Latest).map(Some)
     }
 
     /// Polls the metadata if that is due. Returns true if partitions were added since the last
@@ -95,9 +96,8 @@ impl TopicWatch {
         if self.partition.is_some() || self.polled_at.elapsed() < METADATA_MAX_AGE {
             return false;
         }
-        let metadata = self.client.refresh(Some(&[&self.topic]));
+        let topic = self.client.topic_metadata(&self.topic).ok().flatten();
         self.polled_at = Instant::now();
-        let topic = metadata.ok().and_then(|metadata| metadata.topic(&self.topic));
         let both = topic.zip(self.known);
         both.is_some_and(|(now, (id, count))| now.id == id && now.partitions.len() > count as usize)
     }
@@ -110,7 +110,7 @@ impl TopicWatch {
 
 /// Returns the partitions that accept appends. If none does, it returns all of them, so that the
 /// server's error says why.
-fn writable(client: &mut Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
+fn writable(client: &Client, topic: &str, served: Vec<u32>) -> Vec<u32> {
     let states = partitions::states(client, topic);
     let refuses = |partition: &u32| {
         let state = states.get(partition).map_or("", String::as_str);

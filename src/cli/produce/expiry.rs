@@ -3,8 +3,9 @@
 
 use std::ops::Range;
 
+use ringlog_client::Config;
+
 use crate::cli::args::time;
-use crate::client::admin::Config;
 
 /// Kafka's and ringlog's default of `retention.ms`.
 const RETENTION_DEFAULT_MS: i64 = 7 * 86_400_000;

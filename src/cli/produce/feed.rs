@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use indicatif::ProgressBar;
-use ringlog_client::Record;
-use ringlog_client::blocking::{BulkLoad, Client, Producer};
+use ringlog_client::blocking::{Client, Producer};
+use ringlog_client::internals::BulkLoad;
+use ringlog_client::{Config, Record};
 
 use super::destinations::{Destinations, TopicWatch};
 use super::expiry::ExpiryCheck;
@@ -22,7 +23,6 @@ use super::{InputFormat, ProduceArgs};
 use crate::cli::connection::failed;
 use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
-use crate::client::admin::Config;
 use crate::format::batch::Codec;
 
 /// Polling interval for acks, signals and added partitions.
@@ -78,12 +78,13 @@ impl<'a> Feed<'a> {
         tally: &SharedTally,
         bar: &ProgressBar,
     ) -> Result<Feed<'a>, Failure> {
-        let admin = args.server.connect_raw()?;
-        let mut topic = TopicWatch::new(admin, &args.topic, args.partition, args.routing());
-        let destinations = topic.choose()?;
-        let log_end = topic.log_end(&destinations)?;
-        let (configs, codec) = (topic.configs()?, args.compression.unwrap_or(Codec::None));
         let client = args.server.connect()?;
+        let mut topic =
+            TopicWatch::new(client.clone(), &args.topic, args.partition, args.routing());
+        let destinations = topic.choose()?;
+        let log_end = topic.log_end(&destinations).map_err(failed)?;
+        let configs = topic.configs().map_err(failed)?;
+        let codec = args.compression.unwrap_or(Codec::None);
         let producer =
             open_producer(args, codec, &client, &destinations, log_end, tally).map_err(failed)?;
         tally.lock().start_producer(args.from_line, &destinations.partitions, log_end);

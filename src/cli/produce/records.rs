@@ -4,6 +4,7 @@
 use std::cell::Cell;
 
 use ringlog_client::Record;
+use ringlog_client::internals::partition_for_key;
 
 use super::destinations::Destinations;
 use super::json_line::JsonLine;
@@ -11,7 +12,6 @@ use super::separator::KeySeparator;
 use super::size_limit::{DECOMPRESSED_BYTES_MAX, Oversize, SizeLimit};
 use super::{IgnoredField, InputFormat, ProduceArgs};
 use crate::cli::Failure;
-use crate::client::partition_for_key;
 use crate::format::batch::Codec;
 use crate::format::builder::NewHeader;
 

@@ -3,8 +3,9 @@
 
 use std::cell::Cell;
 
+use ringlog_client::Config;
+
 use super::ProduceArgs;
-use crate::client::admin::Config;
 use crate::format::batch::{Codec, HEADER_LEN};
 use crate::format::builder::{BatchBuilder, NewHeader};
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indicatif::ProgressBar;
 use ringlog_client::ErrorKind;
-use ringlog_client::blocking::{LoadEvent, LoadedBatch};
+use ringlog_client::internals::{LoadEvent, LoadedBatch};
 
 use super::numbering::LineNumbers;
 use super::summary::{LastOffset, LoadSummary};

@@ -55,7 +55,7 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
         let is_current = report.is_following && report.stale_ms.is_none();
         return if is_current { Ok(()) } else { Err(Failure::told()) };
     }
-    let mut client = args.server.connect_raw()?;
+    let client = args.server.connect()?;
     let mut connection = client.open(client.info().shard)?;
     let topic = args.topic.as_deref().unwrap_or_default();
     let asked_at = Instant::now();

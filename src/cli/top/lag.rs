@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, Connection};
 use serde::Serialize;
 
-use crate::client::{Client, Connection, Error};
 use crate::errors::ErrorCode;
 use crate::protocol::stats::{LagRequest, LagResponse};
 
@@ -39,10 +40,10 @@ pub struct LagReader {
 }
 
 impl LagReader {
-    pub fn read(&mut self, client: &mut Client) -> ConsumerLag {
+    pub fn read(&mut self, client: &Client) -> ConsumerLag {
         self.request(client).unwrap_or_else(|error| {
             let why = match &error {
-                Error::Server(refusal) if refusal.code() == Some(ErrorCode::InvalidRequest) => {
+                Cause::Server(refusal) if refusal.code() == Some(ErrorCode::InvalidRequest) => {
                     "the server is too old to report it".to_owned()
                 }
                 _ => error.to_string(),
@@ -51,7 +52,7 @@ impl LagReader {
         })
     }
 
-    fn request(&mut self, client: &mut Client) -> Result<ConsumerLag, Error> {
+    fn request(&mut self, client: &Client) -> Result<ConsumerLag, Cause> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => client.open(client.info().shard)?,

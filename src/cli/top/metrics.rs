@@ -2,12 +2,12 @@
 //! of `ringlog top --json`.
 
 use hdrhistogram::Histogram;
+use ringlog_client::internals::BusyPartition;
 use serde::Serialize;
 
 use super::lag::ConsumerLag;
 use super::sample::{Sample, ShardSample};
 use crate::cli::output::latency::LatencySummary;
-use crate::client::admin::BusyPartition;
 
 /// A percentile needs this many samples above it: fewer than in `ringlog stats`, because an
 /// interval is short.
@@ -249,8 +249,8 @@ fn partitions(before: &Sample, now: &Sample) -> Vec<PartitionMetrics> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::admin::BusiestPartitions;
     use crate::types::ShardId;
+    use ringlog_client::internals::BusiestPartitions;
 
     /// A sample of one shard with `records` requests of `took_us` each, all to partition 0 of `of`.
     fn sample(uptime_ms: u64, records: u64, took_us: u64, of: u32) -> Sample {

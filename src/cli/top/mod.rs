@@ -15,6 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::blocking::Client;
 
 use self::lag::LagReader;
 use self::metrics::IntervalMetrics;
@@ -78,7 +79,7 @@ pub fn run(args: &TopArgs) -> Result<(), Failure> {
 
 /// Samples the server periodically.
 struct Sampler {
-    client: crate::client::Client,
+    client: Client,
     every: Duration,
     partitions: u16,
     last: Sample,
@@ -91,8 +92,8 @@ struct Sampler {
 impl Sampler {
     fn begin(args: &TopArgs) -> Result<Sampler, Failure> {
         let began = Instant::now();
-        let mut client = args.server.connect_raw()?;
-        let last = Sample::take(&mut client, args.partitions)?;
+        let client = args.server.connect()?;
+        let last = Sample::take(&client, args.partitions)?;
         let every = Duration::from_secs(args.every);
         let next_at = Instant::now() + every;
         let (lag, last_took) = (LagReader::default(), began.elapsed());
@@ -104,7 +105,7 @@ impl Sampler {
         thread::sleep(self.next_at.saturating_duration_since(Instant::now()));
         let began = Instant::now();
         self.next_at = began + self.every;
-        let now = Sample::take(&mut self.client, self.partitions)?;
+        let now = Sample::take(&self.client, self.partitions)?;
         let mut metrics = IntervalMetrics::between(&self.last, &now);
         let spare_cores = now.shards.first().and_then(|shard| shard.find("spare_cores"));
         let took = std::mem::replace(&mut self.last_took, began.elapsed()).max(self.last_took);
@@ -112,6 +113,6 @@ impl Sampler {
             .or_else(|| advice::for_slow_sample(took));
         metrics.partitions.truncate(self.partitions.into());
         self.last = now;
-        Ok(IntervalMetrics { consumer_lag: self.lag.read(&mut self.client), ..metrics })
+        Ok(IntervalMetrics { consumer_lag: self.lag.read(&self.client), ..metrics })
     }
 }

@@ -1,12 +1,13 @@
 //! Reads the server's cumulative counters and histograms, shard by shard.
 
 use hdrhistogram::Histogram;
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::BusiestPartitions;
 
 use crate::cli::Failure;
+use crate::cli::connection::failed;
 use crate::cli::output::latency::decode;
-use crate::client::Client;
-use crate::client::admin::BusiestPartitions;
-use crate::protocol::stats::{PARTITIONS_MAX, flags};
+use crate::protocol::stats::PARTITIONS_MAX;
 use crate::types::ShardId;
 
 /// More partitions are sampled than shown, so that one that becomes busy already has a baseline.
@@ -28,22 +29,21 @@ pub struct ShardSample {
 }
 
 impl Sample {
-    pub fn take(client: &mut Client, partitions: u16) -> Result<Sample, Failure> {
+    pub fn take(client: &Client, partitions: u16) -> Result<Sample, Failure> {
         let info = client.info();
         let version = info.server.split(';').next().unwrap_or_default();
-        let (address, flush) = (client.dialled(), &info.flush_policy);
-        let server = format!("{version} at {address}, flush {flush}");
-        let shards = (0..info.shards.len() as u16).map(ShardId).collect::<Vec<_>>();
-        let shards = shards.into_iter().map(|shard| ShardSample::ask(client, shard));
+        let address = info.shards.get(usize::from(info.shard.0)).map_or("", String::as_str);
+        let server = format!("{version} at {address}, flush {}", info.flush_policy);
+        let shards = (0..info.shards.len() as u16).map(|at| ShardSample::ask(client, ShardId(at)));
         let shards = shards.collect::<Result<_, _>>()?;
         let partitions = partitions.saturating_mul(4).clamp(PARTITIONS_MIN, PARTITIONS_MAX);
-        Ok(Sample { server, shards, busiest: client.busiest(partitions)? })
+        Ok(Sample { server, shards, busiest: client.busiest(partitions).map_err(failed)? })
     }
 }
 
 impl ShardSample {
-    fn ask(client: &mut Client, shard: ShardId) -> Result<ShardSample, Failure> {
-        let stats = client.stats_of(shard, flags::COUNTERS | flags::HISTOGRAMS)?;
+    fn ask(client: &Client, shard: ShardId) -> Result<ShardSample, Failure> {
+        let stats = client.stats_of(shard).map_err(failed)?;
         let stages = stats.histograms.into_iter().map(|export| match decode(&export.data) {
             Ok(histogram) => Ok((export.name, export.unit, histogram)),
             Err(error) => Err(Failure(format!("histogram {}: {error}", export.name))),

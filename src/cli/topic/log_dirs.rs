@@ -1,10 +1,10 @@
 //! Prints the data directories of a server, for `ringlog topic describe --dirs`.
 
+use ringlog_client::internals::LogDirDescription;
 use serde::Serialize;
 
 use crate::cli::Failure;
 use crate::cli::output::{print_line, render};
-use crate::client::log_dirs::LogDirDescription;
 use crate::format::identity::render_uuid;
 
 #[derive(Serialize)]

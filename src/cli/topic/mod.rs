@@ -10,16 +10,21 @@ use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, Connection};
+use ringlog_client::{Config, PartitionDescription, TopicDescription};
 use ringlog_kafka::stored::OFFSETS_TOPIC;
 use serde::Serialize;
 
 use super::Failure;
 use super::connection::{ServerArgs, failed};
 use super::output::{eprint_line, print_line, render};
-use crate::client::admin::{Config, PartitionDescription, TopicDescription};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
-use crate::protocol::topics::{AddPartitionsRequest, ConfigSource, STATE_NAMES};
+use crate::protocol::Request;
+use crate::protocol::topics::{
+    AddPartitionsRequest, ConfigSource, CreateRequest, CreateResponse, STATE_NAMES,
+};
 
 /// The time that the server gets to create and sync the files of each added partition.
 const TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
@@ -185,25 +190,29 @@ pub fn run(args: &TopicArgs) -> Result<(), Failure> {
 fn create(args: &Create) -> Result<(), Failure> {
     let configs: Vec<(&str, &str)> =
         args.config.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
-    let mut client = args.server.connect_raw()?;
+    let client = args.server.connect()?;
     let show_id = |id| render_uuid(uuid::Uuid::from_bytes(id));
     let Create { name, on_shards, if_not_exists, .. } = args;
     let partitions = args.partitions.max(on_shards.len() as u32);
     let exists = Some(ErrorCode::TopicAlreadyExists);
     let created = if on_shards.is_empty() {
-        match client.create_topic(name, partitions, &configs) {
+        match call_creating(&client, &CreateRequest { name, partitions, configs }, partitions) {
             Err(error) if *if_not_exists && error.server_code() == exists => None,
-            created => Some(created?),
+            connection => {
+                let connection = connection?;
+                let CreateResponse { id, notices, .. } = connection.response()?;
+                Some((id, notices.into_iter().map(String::from).collect()))
+            }
         }
     } else {
-        let id = placement::create(&mut client, name, on_shards, &configs, *if_not_exists)?;
+        let id = placement::create(&client, name, on_shards, &configs, *if_not_exists)?;
         id.map(|id| (id, client.describe_topic(name).map_or(Vec::new(), |it| it.notices)))
     };
     if let Some((id, notices)) = created {
         notes(&notices);
         print_line(&format!("created {name}, partitions: {partitions}, id: {}", show_id(id)))?;
     } else {
-        let topic = client.describe_topic(name)?;
+        let topic = client.describe_topic(name).map_err(failed)?;
         let (partitions, id) = (topic.partitions.len(), show_id(topic.id));
         print_line(&format!("found {name}, partitions: {partitions}, id: {id}"))?;
     }
@@ -212,6 +221,18 @@ fn create(args: &Create) -> Result<(), Failure> {
         notes(&[retention::summary(&topic.configs)]);
     }
     Ok(())
+}
+
+/// Sends a request that creates up to `partitions` partitions. Returns the connection that has the
+/// response.
+fn call_creating<'a>(
+    client: &Client,
+    request: &impl Request<'a>,
+    partitions: u32,
+) -> Result<Connection, Cause> {
+    let mut connection = client.open(client.info().shard)?;
+    let timeout = connection.request_timeout() + TIMEOUT_PER_PARTITION * partitions;
+    connection.call_within(request, timeout).map(|()| connection)
 }
 
 /// Prints the server's notices to standard error, keeping standard output parseable.
@@ -262,7 +283,7 @@ struct ListedTopic {
 }
 
 fn list(args: &List) -> Result<(), Failure> {
-    let topics = args.server.connect_raw()?.list_topics()?;
+    let topics = args.server.connect()?.list_topics().map_err(failed)?;
     if topics.is_empty() {
         args.server.note_filtered("topics");
     }
@@ -333,12 +354,12 @@ fn describe(args: &Describe) -> Result<(), Failure> {
 }
 
 fn describe_dirs(args: &Describe) -> Result<(), Failure> {
-    let mut client = args.server.connect_raw()?;
+    let client = args.server.connect()?;
     let topics: Vec<&str> = args.name.as_deref().into_iter().collect();
     if let [name] = *topics {
-        client.describe_topic(name)?; // fails if there is no such topic
+        client.describe_topic(name).map_err(failed)?; // fails if there is no such topic
     }
-    let dirs = client.describe_log_dirs(&topics)?;
+    let dirs = client.describe_log_dirs(&topics).map_err(failed)?;
     if args.json { log_dirs::print_json(&dirs) } else { log_dirs::print_text(&dirs) }
 }
 
@@ -475,10 +496,7 @@ fn alter(args: &Alter) -> Result<(), Failure> {
 }
 
 fn add_partitions(Alter { name, server, .. }: &Alter, partitions: u32) -> Result<(), Failure> {
-    let mut client = server.connect_raw()?;
-    let mut connection = client.open(client.info().shard)?;
-    let timeout = connection.request_timeout() + TIMEOUT_PER_PARTITION * partitions;
-    connection.call_within(&AddPartitionsRequest { name, partitions }, timeout)?;
+    call_creating(&server.connect()?, &AddPartitionsRequest { name, partitions }, partitions)?;
     print_line(&format!("altered {name}, partitions: {partitions}"))
 }
 

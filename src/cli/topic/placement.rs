@@ -2,14 +2,14 @@
 //! Kafka's requests inside native ones, where a broker's id is its shard's number.
 
 use clap::Args;
+use ringlog_client::blocking::Client;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, ExtraHead, ExtraResponse, RequestHead, Response, message};
 
-use super::TIMEOUT_PER_PARTITION;
+use super::call_creating;
 use crate::cli::Failure;
 use crate::cli::connection::ServerArgs;
 use crate::cli::output::print_line;
-use crate::client::Client;
 use crate::errors::ErrorCode;
 use crate::protocol::groups::GroupsFrame;
 
@@ -38,7 +38,7 @@ pub(super) struct MoveArgs {
 
 pub(super) fn reassign(args: &MoveArgs) -> Result<(), Failure> {
     let MoveArgs { name, partition, shard, .. } = args;
-    let mut client = args.server.connect_raw()?;
+    let client = args.server.connect()?;
     let partitions = vec![message!(ReassignablePartition {
         partition_index: partition.cast_signed(),
         replicas: shard.map(|shard| vec![shard.into()]),
@@ -46,7 +46,7 @@ pub(super) fn reassign(args: &MoveArgs) -> Result<(), Failure> {
     let topics = vec![message!(ReassignableTopic { name: name.clone(), partitions })];
     let request = message!(AlterPartitionReassignmentsRequest { topics }).into();
     let head = ExtraHead::new(&request, 0, 0);
-    let frame = call(&mut client, &head.request("ringlog", &request), shard.as_slice())?;
+    let frame = call(&client, &head.request("ringlog", &request), shard.as_slice())?;
     if let ExtraResponse::AlterPartitionReassignments(response) = head.read_response(&frame)? {
         for result in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             check(&format!("{name}-{partition}"), result.error_code, result.error_message)?;
@@ -62,7 +62,7 @@ pub(super) fn reassign(args: &MoveArgs) -> Result<(), Failure> {
 /// Creates a topic with one partition on each of `shards`, and returns its id. Returns `None` if it
 /// exists and `may_exist`.
 pub(super) fn create(
-    client: &mut Client,
+    client: &Client,
     name: &str,
     shards: &[u16],
     configs: &[(&str, &str)],
@@ -97,15 +97,13 @@ pub(super) fn create(
 }
 
 /// Sends a Kafka request that names these `shards`, and returns the response's frame.
-fn call(client: &mut Client, frame: &[u8], shards: &[u16]) -> Result<Vec<u8>, Failure> {
+fn call(client: &Client, frame: &[u8], shards: &[u16]) -> Result<Vec<u8>, Failure> {
     let count = client.info().shards.len();
     if let Some(shard) = shards.iter().find(|shard| usize::from(**shard) >= count) {
         return Err(Failure(format!("there is no shard {shard}: give a number below {count}")));
     }
-    let mut connection = client.open(client.info().shard)?;
-    let timeout = connection.request_timeout() + TIMEOUT_PER_PARTITION * shards.len() as u32;
-    match connection.call_within(&GroupsFrame(frame), timeout) {
-        Ok(()) => Ok(connection.body().to_vec()),
+    match call_creating(client, &GroupsFrame(frame), shards.len() as u32) {
+        Ok(connection) => Ok(connection.body().to_vec()),
         Err(error) if error.server_code() == Some(ErrorCode::InvalidRequest) => {
             Err(Failure(format!("choosing shards needs a server of 0.6.0 or later ({error})")))
         }

@@ -53,20 +53,18 @@ fn before(text: &str) -> Result<i64, String> {
 }
 
 pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
-    let mut client = args.server.connect_raw()?;
+    let client = args.server.connect()?;
     confirm_deletion(&args.topic)?;
-    partitions::selected(&mut client, &args.topic, args.partition)?.each(
-        &mut client,
-        |client, partition| client.delete_records(&args.topic, partition, args.before),
+    partitions::selected(&client, &args.topic, args.partition)?.each(
+        |partition| client.delete_records(&args.topic, partition, args.before),
         |partition, start| print_line(&format!("{}-{partition}: starts at {start}", args.topic)),
     )
 }
 
 pub fn roll(args: &Roll) -> Result<(), Failure> {
-    let mut client = args.server.connect_raw()?;
-    partitions::selected(&mut client, &args.topic, args.partition)?.each(
-        &mut client,
-        |client, partition| client.roll(&args.topic, partition),
+    let client = args.server.connect()?;
+    partitions::selected(&client, &args.topic, args.partition)?.each(
+        |partition| client.roll(&args.topic, partition),
         |partition, base| {
             print_line(&format!("{}-{partition}: active segment begins at {base}", args.topic))
         },

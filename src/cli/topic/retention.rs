@@ -1,7 +1,8 @@
 //! The sentence in which `ringlog topic create` says how long a topic keeps its records.
 
+use ringlog_client::Config;
+
 use crate::cli::output::render;
-use crate::client::admin::Config;
 
 const UNITS: [(u64, &str); 5] = [
     (86_400_000, "day"),

@@ -153,7 +153,7 @@ fn parse(bytes: &[u8]) -> Result<AccessData, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(format!("it has more than {FILE_BYTES_MAX} bytes"));
     }
-    let text = ringlog_client::files::text(bytes).map_err(|error| error.to_string())?;
+    let text = ringlog_client::internals::files::text(bytes).map_err(|error| error.to_string())?;
     // The parser's own message quotes the line, which may hold a key.
     let file: AccessFile = toml::from_str(&text).map_err(|error| {
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));

@@ -92,7 +92,8 @@ pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<
 }
 
 fn decode(bytes: &[u8]) -> Result<String, LineError> {
-    ringlog_client::files::text(bytes).map_err(|error| (error.line, error.why.to_owned()))
+    ringlog_client::internals::files::text(bytes)
+        .map_err(|error| (error.line, error.why.to_owned()))
 }
 
 #[derive(Default)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ringlog_client::files::pem::{certificates, private_key};
+use ringlog_client::internals::files::pem::{certificates, private_key};
 use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -109,7 +109,7 @@ fn fault(flag: &str, path: &Path, why: impl std::fmt::Display) -> String {
 impl PemFiles {
     fn read(files: &TlsFiles) -> Result<PemFiles, String> {
         let read = |flag, path: &Path| {
-            ringlog_client::files::read(path).map_err(|error| fault(flag, path, error))
+            ringlog_client::internals::files::read(path).map_err(|error| fault(flag, path, error))
         };
         let (cert, key) = (read("tls-cert", &files.cert)?, read("tls-key", &files.key)?);
         let client_ca = files.client_ca.as_ref().map(|path| read("tls-client-ca", path));

@@ -10,7 +10,6 @@ use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch::Codec;
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::{OffsetFetchRequest, OffsetFetchRequestTopic};
-use ringlog_wire::protocol::stats::flags;
 
 use super::restore::{ask, restore};
 use super::site::{Site, wait_until};
@@ -80,7 +79,7 @@ fn a_pipeline_may_exceed_in_flight_max_but_leaves_memory_to_other_topics() {
     // With only `--in-flight-max` requests, the memory would never run out.
     wait_until(&server, "the pipeline has used its memory", || {
         sent += socket.write(&requests[sent..]).unwrap_or(0);
-        let counters = server.client().stats(flags::COUNTERS).unwrap().counters;
+        let counters = server.client().stats().unwrap().counters;
         counters.iter().any(|(name, count)| name == "backpressure" && *count > 0)
     });
     append(&server, "local", "a b c");

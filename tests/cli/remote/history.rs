@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use ringlog_client::raw::{Client, Error};
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::Cause;
 use ringlog_engine::format::batch::{self, Codec};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::Prng;
+use ringlog_wire::protocol::Message;
 use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog_wire::protocol::offsets::special;
 use ringlog_wire::protocol::produce::ProduceResponse;
@@ -84,9 +86,9 @@ impl History {
         self.try_append(server, bytes).unwrap();
     }
 
-    pub fn try_append(&mut self, server: &Server, bytes: usize) -> Result<(), Error> {
-        let mut client = server.client();
-        let owner = client.partition(self.topic, self.partition)?;
+    pub fn try_append(&mut self, server: &Server, bytes: usize) -> Result<(), Cause> {
+        let client = server.client();
+        let owner = client.partition(self.topic, self.partition).unwrap();
         let mut connection = client.open(owner.shard)?;
         let goal = self.bytes.len() + bytes;
         while self.bytes.len() < goal {
@@ -119,7 +121,7 @@ impl History {
     /// Checks that the server returns exactly the acked batches, from offset 0.
     #[track_caller]
     pub fn assert_served(&self, server: &Server) {
-        let mut client = server.client();
+        let client = server.client();
         assert_eq!(
             client.list_offsets(self.topic, self.partition, special::EARLIEST).unwrap().0,
             0
@@ -134,10 +136,10 @@ impl History {
     /// Checks the batches from the one that holds `offset` to the end.
     #[track_caller]
     pub fn assert_served_from(&self, server: &Server, offset: i64) {
-        let (mut client, mut served, mut next) = (server.client(), Vec::new(), offset);
+        let (client, mut served, mut next) = (server.client(), Vec::new(), offset);
         wait_until(server, "all records are fetched", || {
             while next < self.end() {
-                let batches = self.fetch(&mut client, next);
+                let batches = self.fetch(&client, next);
                 let Some(last) = batch::scan(&batches).last() else { return false };
                 next = last.header.next_offset();
                 served.extend(without_epochs(&batches));
@@ -149,7 +151,7 @@ impl History {
         assert!(served == acked, "the records from {offset} differ:\n{}", server.log_text());
     }
 
-    fn fetch(&self, client: &mut Client, offset: i64) -> Vec<u8> {
+    fn fetch(&self, client: &Client, offset: i64) -> Vec<u8> {
         let owner = client.partition(self.topic, self.partition).unwrap();
         let parts = [FetchPart { handle: owner.handle, offset, last_epoch: -1, max_bytes: 3_000 }];
         let request = FetchRequest {
@@ -159,8 +161,8 @@ impl History {
             isolation: Isolation::ReadUncommitted,
             parts: Parts::List(&parts),
         };
-        let connection = client.call(owner.shard, &request).unwrap();
-        let part = &connection.response::<FetchResponse<'_>>().unwrap().parts[0];
+        let body = client.call(owner.shard, &request).unwrap();
+        let part = &FetchResponse::parse(&body).unwrap().parts[0];
         assert_eq!(part.head.error, 0, "at {offset}: {}", String::from_utf8_lossy(part.bytes));
         part.bytes.to_vec()
     }
@@ -219,9 +221,9 @@ fn without_epochs(bytes: &[u8]) -> Vec<u8> {
 
 /// The state of the server's tiered storage, such as "ok" or "fenced".
 pub fn remote_state(server: &Server) -> String {
-    let mut client = server.client();
-    let connection = client.call(client.info().shard, &RemoteRequest { topic: "" }).unwrap();
-    connection.response::<RemoteResponse<'_>>().unwrap().state.to_owned()
+    let client = server.client();
+    let body = client.call(client.info().shard, &RemoteRequest { topic: "" }).unwrap();
+    RemoteResponse::parse(&body).unwrap().state.to_owned()
 }
 
 #[track_caller]

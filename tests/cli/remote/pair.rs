@@ -99,7 +99,7 @@ fn a_root_of_another_cluster_is_refused_and_changes_nothing() {
 #[test]
 fn a_hand_over_pins_only_the_settings_whose_defaults_differ() {
     let own_settings = |server: &Server| {
-        let mut client = server.client();
+        let client = server.client();
         let topic = client.describe_topic("t").unwrap();
         let own = topic.configs.into_iter().filter(|it| it.source == ConfigSource::Topic);
         Vec::from_iter(own.map(|it| it.key))

@@ -79,7 +79,7 @@ fn filled(site: &Site) -> Server {
 /// Records, topic ids, effective settings and group offsets.
 fn contents(server: &Server) -> Vec<String> {
     let mut all = vec![ask(server, "groups billing --json")];
-    let mut client = server.client();
+    let client = server.client();
     for (name, topic) in client.list_topics().unwrap() {
         if !name.starts_with("__") {
             all.push(format!("{name} {:?} {}", topic.id, topic.partitions.len()));

@@ -70,7 +70,7 @@ fn every_lookup_by_time_equals_that_of_an_untiered_twin() {
     let first_local = history.local_segments(&site, "a")[0];
     for start in [first_local / 2, first_local - 1, first_local + 1] {
         for one in [&server, &twin] {
-            assert_eq!(one.client().delete_records("t", 0, start).unwrap().get(), start);
+            assert_eq!(one.client().delete_records("t", 0, start).unwrap(), start);
         }
         assert_lookups_are_equal(&history, &server, &twin);
         history.assert_served_from(&server, start);

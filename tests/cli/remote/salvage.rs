@@ -54,7 +54,7 @@ fn the_lost_offsets_are_logged_and_their_records_can_be_produced_again() {
     let site = Site::new();
     let owner = first_owner(&site, ANY_PORT, &[]);
     create(&owner, &[]);
-    let mut client = owner.client();
+    let client = owner.client();
     client.create_topic("whole", 1, &[("remote.storage.enable", "true")]).unwrap();
     client.create_topic("uncopied", 1, &[]).unwrap();
     fill(&owner, "ab|c");

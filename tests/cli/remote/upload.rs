@@ -5,12 +5,13 @@ use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
-use ringlog_client::raw::Error;
+use ringlog_client::Error;
 use ringlog_engine::format::batch::{self, Codec};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::format::checksum::crc32c;
 use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_engine::format::remote::{CHUNK_BYTES, ChunkTable, Document, SAVED_MANIFEST_FILE};
+use ringlog_wire::protocol::Message;
 use ringlog_wire::protocol::produce::ProduceRequest;
 use ringlog_wire::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
 use ringlog_wire::types::AckLevel;
@@ -49,7 +50,7 @@ pub(super) fn try_put(server: &Server, key: &str, value: Option<&[u8]>) -> Resul
 
 pub(super) fn send(server: &Server, builder: &mut BatchBuilder) -> Result<(), Error> {
     let (batches, ack) = (builder.finish(Codec::None, None).unwrap(), AckLevel::Written);
-    let mut client = server.client();
+    let client = server.client();
     let owner = client.partition("t", 0)?;
     client.call(owner.shard, &ProduceRequest { handle: owner.handle, ack, batches }).map(drop)
 }
@@ -63,9 +64,9 @@ pub(super) fn roll(server: &Server) {
 }
 
 fn status(server: &Server) -> Option<CopiedPartition<'static>> {
-    let mut client = server.client();
-    let connection = client.call(client.info().shard, &RemoteRequest { topic: "t" }).unwrap();
-    let row = *connection.response::<RemoteResponse<'_>>().unwrap().partitions.first()?;
+    let client = server.client();
+    let body = client.call(client.info().shard, &RemoteRequest { topic: "t" }).unwrap();
+    let row = *RemoteResponse::parse(&body).unwrap().partitions.first()?;
     Some(CopiedPartition { topic: "", error: if row.error.is_empty() { "" } else { "yes" }, ..row })
 }
 
@@ -257,7 +258,7 @@ fn a_compacted_topic_is_mirrored_and_no_commit_brings_a_deleted_key_back() {
         !site.local_segments("a/t-0").into_iter().any(|base| read(base).map_or(true, has_key))
     });
     site.s3.heal();
-    let end = server.client().flush("t", 0).unwrap().get();
+    let end = server.client().flush("t", 0).unwrap();
     wait_until(&server, "the copy is compacted", || {
         let copy = BucketCopy::last(&site);
         copy.end() == end && copy.keys() == ["kept", "filler"]

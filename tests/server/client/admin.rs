@@ -1,8 +1,8 @@
 //! Administration through the client: whatever the server answers arrives complete.
 
 use crate::support::fake;
-use ringlog_client::raw::admin::Config;
-use ringlog_client::raw::{Backoff, Client, Error, Options, Producer, ProducerOptions};
+use ringlog_client::blocking::Client;
+use ringlog_client::{Config, ErrorKind};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::Message;
 use ringlog_wire::protocol::api::Api;
@@ -12,12 +12,11 @@ use ringlog_wire::protocol::stats::{Counter, Histogram, StatsRequest, StatsRespo
 use ringlog_wire::protocol::topics::*;
 use ringlog_wire::types::{Handle, Offset, ShardId};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 const ID: [u8; 16] = [9; 16];
 
 fn connect(address: &str) -> Client {
-    Client::connect(address, Options::default(), Backoff::default()).unwrap()
+    Client::connect(address).unwrap()
 }
 
 /// A server that answers each administrative request with values that a test can recognise.
@@ -25,10 +24,10 @@ fn admin_server() -> String {
     let log = Mutex::new(fake::Log::default());
     fake::start(move |_, mut peer| {
         while let Some((header, body)) = peer.next_after_hello() {
-            if log.lock().unwrap().serve(&mut peer, &header, &body) {
-                continue;
+            let is_describe = header.api == Api::DescribeTopic.to_wire();
+            if is_describe || !log.lock().unwrap().serve(&mut peer, &header, &body) {
+                answer(&mut peer, &header, &body);
             }
-            answer(&mut peer, &header, &body);
         }
     })
 }
@@ -98,9 +97,9 @@ fn answer(peer: &mut fake::Peer, header: &ringlog_wire::protocol::api::RequestHe
 
 #[test]
 fn topics_are_made_described_altered_and_deleted() {
-    let mut client = connect(&admin_server());
+    let client = connect(&admin_server());
     let made = client.create_topic("t", 2, &[("k", "v")]).unwrap();
-    assert_eq!(made, (ID, vec!["n1".to_owned()]));
+    assert_eq!(made, ["n1"]);
     let error = client.create_topic("bad/name", 2, &[]).unwrap_err();
     assert_eq!(error.server_code(), Some(ErrorCode::InvalidTopicException));
     let text = error.to_string();
@@ -125,44 +124,21 @@ fn topics_are_made_described_altered_and_deleted() {
     assert_eq!(altered.configs, [at(ConfigSource::Default)]);
     assert_eq!((&*described.notices[0], &*altered.notices[0]), ("n2", "n3"));
     client.delete_topic("t").unwrap();
-    let topics = client.list_topics().unwrap();
-    assert_eq!(topics.len(), 1);
-    assert_eq!(topics[0].0, "t");
+    assert_eq!(client.topics().unwrap(), [("t".to_owned(), 1)]);
 }
 
 #[test]
 fn figures_and_offsets() {
-    let mut client = connect(&admin_server());
-    let stats = client.stats(flags::COUNTERS | flags::HISTOGRAMS).unwrap();
+    let client = connect(&admin_server());
+    let stats = client.stats().unwrap();
     assert_eq!((stats.uptime_ms, stats.shards), (1, 2));
     assert_eq!(stats.counters, [("records".to_owned(), 3)]);
     let histogram = &stats.histograms[0];
     assert_eq!((&*histogram.name, &*histogram.unit, &*histogram.data), ("ack", "us", &[4, 5][..]));
-    assert_eq!(client.flush("t", 0).unwrap(), Offset::ZERO);
-    assert_eq!(client.delete_records("t", 0, 7).unwrap().get(), 7);
+    assert_eq!(client.flush("t", 0).unwrap(), 0);
+    assert_eq!(client.delete_records("t", 0, 7).unwrap(), 7);
     let error = client.flush("t", 1).unwrap_err();
-    assert!(matches!(error, Error::NoPartition { partition: 1, .. }), "{error}");
-}
-
-/// A batch that never fills is sent at the next poll once its linger time has passed.
-#[test]
-fn a_batch_leaves_by_its_age() {
-    let mut client = connect(&admin_server());
-    let options =
-        ProducerOptions { linger: Duration::ZERO, idempotent: false, ..ProducerOptions::default() };
-    let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-    producer.send(None, Some(b"one"), &[], 1).unwrap();
-    assert_eq!((producer.open_records(), producer.records_sent()), (1, 0));
-    assert_eq!(producer.poll(Duration::from_secs(30)).unwrap(), 1);
-    assert_eq!((producer.open_records(), producer.records_sent()), (0, 1));
-
-    let forever =
-        ProducerOptions { linger: Duration::MAX, idempotent: false, ..ProducerOptions::default() };
-    let mut producer = Producer::new(&mut client, "t", 0, forever).unwrap();
-    producer.send(None, Some(b"two"), &[], 1).unwrap();
-    assert_eq!(producer.poll(Duration::ZERO).unwrap(), 0);
-    assert_eq!((producer.open_records(), producer.unacked().count()), (1, 0));
-    drop(producer); // dropping a producer does not send its open batch
+    assert_eq!((error.kind(), error.partition()), (ErrorKind::NoSuchTopic, Some(1)), "{error}");
 }
 
 /// A retry of DeleteRecords with -1 would also delete what was appended after the first attempt.
@@ -180,7 +156,5 @@ fn deleting_up_to_the_high_watermark_is_never_retried() {
         }
     });
     connect(&address).delete_records("t", 0, -1).unwrap_err();
-    let library = ringlog_client::blocking::Client::connect(&address).unwrap();
-    library.delete_records("t", 0, -1).unwrap_err();
-    assert_eq!(*deletes.lock().unwrap(), 2, "one request from each client");
+    assert_eq!(*deletes.lock().unwrap(), 1);
 }

@@ -1,7 +1,6 @@
 //! From logs with transactions, consumers get exactly what Kafka's consumer gets: in both isolation
 //! levels, and through each client API. If the server cannot tell what was aborted, they say so.
 
-#[allow(dead_code, reason = "this file uses its part of it")]
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -12,13 +11,12 @@ use crate::support::fake;
 use crate::support::fake::Log;
 use crate::support::fake::ends::log_server;
 use crate::support::golden::{copy_dir, golden};
-use crate::support::one_shard::serve;
+use crate::support::one_shard::{client, serve};
 use crate::support::written;
 use ringlog::server::RunningServer;
-use ringlog_client::raw::{Backoff, Client, Consumer, ConsumerOptions, Error, Options, Start};
-use ringlog_client::{ConsumerRecord, Isolation, blocking};
+use ringlog_client::blocking::Client;
+use ringlog_client::{ConsumerBuilder, ConsumerRecord, Isolation, Start};
 use ringlog_wire::errors::ErrorCode;
-use ringlog_wire::protocol::offsets::special;
 
 const STATES: [&str; 4] = ["1-before", "2-cleaned", "3-more", "4-cleaned"];
 const TOPICS: [&str; 2] = ["comp-transactions", "comp-txdrop"];
@@ -51,30 +49,12 @@ fn line_of(record: &ConsumerRecord) -> String {
     line(record.offset, since.as_millis() as i64, record.key.as_deref(), record.value.as_deref())
 }
 
-fn raw_client(address: &str) -> Client {
-    Client::connect(address, Options::default(), Backoff::default()).unwrap()
+fn reader(client: &Client, topic: &str, level: Isolation) -> ConsumerBuilder<Client> {
+    client.consumer(topic).isolation(level).stop_at_end()
 }
 
-/// A consumer that gets at most `max_bytes` with each fetch, but for a batch that is larger.
-fn raw(client: &mut Client, topic: &str, isolation: Isolation, max_bytes: u32) -> Consumer {
-    let max_wait = Duration::ZERO;
-    let options = ConsumerOptions { max_bytes, max_wait, isolation, ..Default::default() };
-    Consumer::new(client, topic, 0, Start::Earliest, options).unwrap()
-}
-
-/// Reads up to `end`. Errors stand among the lines, and reading continues after them.
-fn read_to(consumer: &mut Consumer, end: i64) -> Vec<Result<String, Error>> {
-    let mut read = Vec::new();
-    while consumer.position() < end {
-        let polled = consumer.poll(|r| read.push(Ok(line(r.offset, r.timestamp, r.key, r.value))));
-        read.extend(polled.err().map(Err));
-        assert!(read.len() < 10_000, "no end");
-    }
-    read
-}
-
-fn all(consumer: &mut Consumer, end: i64) -> Vec<String> {
-    read_to(consumer, end).into_iter().map(Result::unwrap).collect()
+fn all(builder: ConsumerBuilder<Client>) -> Vec<String> {
+    builder.open().unwrap().map(|record| line_of(&record.unwrap())).collect()
 }
 
 async fn read_async(address: &str, topic: &str, level: Isolation) -> Vec<String> {
@@ -95,26 +75,26 @@ fn every_client_reads_what_kafkas_consumer_reads() {
     for state in STATES {
         let (server, _dir) = serve_copy(state, |_| {});
         let address = server.addresses[0].to_string();
-        let (mut client, new) =
-            (raw_client(&address), blocking::Client::connect(&address).unwrap());
+        let client = client(&server);
         for (topic, (level, name)) in TOPICS.iter().flat_map(|topic| LEVELS.map(|l| (*topic, l))) {
             let (what, wanted) = (format!("{state} {topic} {name}"), wanted(state, topic, name));
-            let end = client.find_offset(topic, 0, special::LATEST, level).unwrap().offset;
-            for max_bytes in [1, 300, 1 << 20] {
-                let mut consumer = raw(&mut client, topic, level, max_bytes);
-                assert_eq!(all(&mut consumer, end), wanted, "{what}, {max_bytes} bytes a fetch");
+            let builder = || reader(&client, topic, level);
+            assert_eq!(all(builder()), wanted, "{what}, blocking");
+            for bytes in [1, 300] {
+                assert_eq!(
+                    all(builder().fetch_bytes(bytes)),
+                    wanted,
+                    "{what}, {bytes} bytes a fetch"
+                );
             }
             // Reading may begin in the middle of a transaction.
-            let mut consumer = raw(&mut client, topic, level, 1 << 20);
+            let end = builder().from(Start::Latest).open().unwrap().positions()[0].offset;
             for from in 0..=end {
-                consumer.seek(from);
                 let offset = |line: &&String| line.split('\t').next().unwrap().parse::<i64>();
                 let rest = wanted.iter().skip_while(|line| offset(line).unwrap() < from);
-                assert!(all(&mut consumer, end).iter().eq(rest), "{what} from {from}");
+                let read = all(builder().from(Start::Offset(from)));
+                assert!(read.iter().eq(rest), "{what} from {from}");
             }
-            let builder = new.consumer(topic).isolation(level).stop_at_end();
-            let read = builder.open().unwrap().map(|record| line_of(&record.unwrap()));
-            assert_eq!(read.collect::<Vec<_>>(), wanted, "{what}, blocking");
             let read = runtime.block_on(read_async(&address, topic, level));
             assert_eq!(read, wanted, "{what}, async");
         }
@@ -140,7 +120,7 @@ fn a_consumer_says_which_index_was_lost() {
     let (server, dir) = serve_copy("1-before", |_| {});
     let address = server.addresses[0].to_string();
     remove_indexes(dir.path());
-    let client = blocking::Client::connect(&address).unwrap();
+    let client = Client::connect(&address).unwrap();
     let builder = client.consumer(TOPICS[0]).isolation(Isolation::ReadCommitted).stop_at_end();
     let mut consumer = builder.open().unwrap();
     for _ in 0..2 {
@@ -192,10 +172,7 @@ fn remove_indexes_without_a_trace(dir: &Path) {
 fn indexes_that_were_lost_before_the_start_are_rebuilt() {
     let topic = TOPICS[0];
     let (server, _dir) = serve_copy("1-before", remove_indexes);
-    let mut client = raw_client(&server.addresses[0].to_string());
-    let committed = Isolation::ReadCommitted;
-    let end = client.find_offset(topic, 0, special::LATEST, committed).unwrap().offset;
-    let read = all(&mut raw(&mut client, topic, committed, 1), end);
+    let read = all(reader(&client(&server), topic, Isolation::ReadCommitted).fetch_bytes(1));
     assert_eq!(read, wanted("1-before", topic, "committed"));
     server.stop().unwrap();
 }
@@ -207,17 +184,22 @@ fn indexes_that_were_lost_before_the_start_are_rebuilt() {
 fn a_hole_in_the_servers_list_never_goes_unnoticed() {
     let topic = TOPICS[0];
     let (server, dir) = serve_copy("1-before", remove_indexes_without_a_trace);
-    let mut client = raw_client(&server.addresses[0].to_string());
     let (wanted, committed) = (wanted("1-before", topic, "committed"), Isolation::ReadCommitted);
-    let end = client.find_offset(topic, 0, special::LATEST, committed).unwrap().offset;
     for max_bytes in [1, 1 << 20] {
-        let read = read_to(&mut raw(&mut client, topic, committed, max_bytes), end);
-        let (lines, errors): (Vec<_>, Vec<_>) = read.into_iter().partition(Result::is_ok);
-        let lines: Vec<_> = lines.into_iter().map(Result::unwrap).collect();
+        let builder = reader(&client(&server), topic, committed).fetch_bytes(max_bytes);
+        let (mut consumer, mut lines, mut errors) =
+            (builder.open().unwrap(), Vec::new(), Vec::new());
+        while let Some(next) = consumer.recv().transpose() {
+            match next {
+                Ok(record) => lines.push(line_of(&record)),
+                Err(error) => errors.push(error),
+            }
+            assert!(lines.len() + errors.len() < 10_000, "no end");
+        }
         assert!(wanted.iter().all(|line| lines.contains(line)), "no record is missing");
         assert!(lines.len() > wanted.len() && !errors.is_empty(), "{max_bytes}: {errors:?}");
         for error in errors {
-            let text = error.unwrap_err().to_string();
+            let text = error.to_string();
             assert!(text.contains("`ringlog index-rebuild --all`"), "{text}");
         }
     }
@@ -228,8 +210,7 @@ fn a_hole_in_the_servers_list_never_goes_unnoticed() {
     let rebuilt = command.args(["index-rebuild", "--all"]).arg(partition).output().unwrap();
     assert!(rebuilt.status.success(), "{}", String::from_utf8_lossy(&rebuilt.stderr));
     let server = serve(dir.path());
-    let mut client = raw_client(&server.addresses[0].to_string());
-    assert_eq!(all(&mut raw(&mut client, topic, committed, 1), end), wanted);
+    assert_eq!(all(reader(&client(&server), topic, committed).fetch_bytes(1)), wanted);
     server.stop().unwrap();
 }
 
@@ -240,7 +221,7 @@ fn readers_of_committed_records_end_before_an_open_transaction() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
     let create = |server: &RunningServer| {
-        let client = blocking::Client::connect(&server.addresses[0].to_string()).unwrap();
+        let client = Client::connect(&server.addresses[0].to_string()).unwrap();
         client.ensure_topic("t", 1, &[]).unwrap();
         client
     };
@@ -257,7 +238,7 @@ fn readers_of_committed_records_end_before_an_open_transaction() {
         let read: Vec<_> = consumer.by_ref().map(|record| record.unwrap().offset).collect();
         (read, consumer.positions()[0].offset)
     };
-    use ringlog_client::Start::{Earliest, Latest};
+    use Start::{Earliest, Latest};
     let all = vec![0, 1, 2, 4, 5, 6, 7, 8];
     assert_eq!(offsets(Isolation::ReadUncommitted, Earliest), (all, 9));
     assert_eq!(offsets(Isolation::ReadCommitted, Earliest), (vec![4], 5));
@@ -276,26 +257,15 @@ fn an_old_server_gives_readers_of_committed_records_nothing_doubtful() {
     log.append(0, &fake::ends::batch_of(&["plain"], ringlog_engine::format::batch::Codec::None));
     let log = Arc::new(Mutex::new(log));
     let address = log_server(&log, 1).remove(0);
-    let mut client = raw_client(&address);
-    let new = blocking::Client::connect(&address).unwrap();
-    let builder = || new.consumer("t").isolation(Isolation::ReadCommitted).stop_at_end();
-    assert_eq!(all(&mut raw(&mut client, "t", Isolation::ReadCommitted, 1), 1).len(), 1);
-    assert_eq!(builder().open().unwrap().map(Result::unwrap).count(), 1);
+    let client = Client::connect(&address).unwrap();
+    assert_eq!(all(reader(&client, "t", Isolation::ReadCommitted)).len(), 1);
 
     log.lock().unwrap().bytes.insert(0, written::log_with_transactions());
-    let mut consumer = raw(&mut client, "t", Isolation::ReadCommitted, 1 << 20);
-    for _ in 0..2 {
-        let error = consumer.poll(|record| panic!("{record:?}")).unwrap_err();
-        assert_eq!(error.server_code(), Some(ErrorCode::UnsupportedVersion));
-        assert!(error.to_string().contains("fake 1 cannot tell"), "{error}");
-    }
-    let mut consumer = builder().open().unwrap();
+    let mut consumer = reader(&client, "t", Isolation::ReadCommitted).open().unwrap();
     for _ in 0..2 {
         let error = consumer.recv().unwrap_err();
         assert_eq!(error.server_code(), Some(ErrorCode::UnsupportedVersion), "{error}");
     }
-    let read = all(&mut raw(&mut client, "t", Isolation::ReadUncommitted, 1), 8);
-    assert_eq!(read.len(), 7, "all but the marker");
 }
 
 #[test]

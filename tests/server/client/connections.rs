@@ -1,16 +1,17 @@
-//! Connections of the client, over both transports, to a server that pipelines, stalls, hangs up or
-//! answers nonsense. Producers and consumers are tested in `logs.rs`.
+//! Connections of the client to a server that pipelines, stalls, hangs up or answers nonsense.
+//! Producers and consumers are tested in `logs.rs`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::support::fake::ends::{LONG, SHORT, client, options, quick, transports};
-use crate::support::fake::{Log, Peer, closed_port, produced, start};
+use crate::support::fake::ends::{LONG, SHORT};
+use crate::support::fake::{Log, Peer, produced, start};
 use crate::support::wait::STUCK_AFTER;
-use ringlog_client::raw::machine::MachineError;
-use ringlog_client::raw::{Backoff, Client, Connection, Error, Transport};
+use ringlog_client::ErrorKind;
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, Connection, MachineError};
 use ringlog_wire::protocol::Message;
 use ringlog_wire::protocol::api::Api;
 use ringlog_wire::protocol::fetch::{
@@ -37,77 +38,71 @@ fn echo(peer: &mut Peer, body: &[u8]) -> FlushResponse {
 
 #[test]
 fn hello_tells_limits_and_addresses() {
-    for transport in transports() {
-        let address = start(|_, mut peer| {
-            peer.in_flight_max = 3;
-            peer.next_after_hello();
-        });
-        let connection = Connection::open(&address, &options(transport)).unwrap();
-        assert_eq!(connection.info().server, "fake 1");
-        assert_eq!(connection.info().shards, [address], "the host dialled stays");
-        assert_eq!(connection.in_flight_max(), 3, "the server's limit binds");
-    }
+    let address = start(|_, mut peer| {
+        peer.in_flight_max = 3;
+        peer.next_after_hello();
+    });
+    let connection = Connection::open(&address).unwrap();
+    assert_eq!(connection.info().server, "fake 1");
+    assert_eq!(connection.info().shards, [address], "the host dialled stays");
+    assert_eq!(connection.in_flight_max(), 3, "the server's limit binds");
 }
 
 /// The client sends 50 requests before any is answered. Answers are matched to requests in order,
 /// in whatever pieces they arrive.
 #[test]
 fn pipelining_keeps_order() {
-    for transport in transports() {
-        let address = start(|_, mut peer| {
-            let mut answers = Vec::new();
-            for _ in 0..50 {
-                let (header, body) = peer.next_after_hello().unwrap();
-                let response = echo(&mut peer, &body);
-                answers.extend_from_slice(&Peer::encoded(&header, &response));
-            }
-            for piece in answers.chunks(7) {
-                peer.raw(piece);
-            }
-            peer.next();
-        });
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        let tickets: Vec<_> = (0..50).map(|i| connection.send(&flush(i)).unwrap()).collect();
-        for (i, ticket) in tickets.into_iter().enumerate() {
-            let answer = connection.poll(LONG).unwrap().expect("an answer");
-            assert_eq!((answer.ticket, answer.api), (ticket, Api::Flush));
-            assert_eq!(durable(&connection), i as i64);
+    let address = start(|_, mut peer| {
+        let mut answers = Vec::new();
+        for _ in 0..50 {
+            let (header, body) = peer.next_after_hello().unwrap();
+            let response = echo(&mut peer, &body);
+            answers.extend_from_slice(&Peer::encoded(&header, &response));
         }
-        assert_eq!(connection.in_flight(), 0);
+        for piece in answers.chunks(7) {
+            peer.raw(piece);
+        }
+        peer.next();
+    });
+    let mut connection = Connection::open(&address).unwrap();
+    let tickets: Vec<_> = (0..50).map(|i| connection.send(&flush(i)).unwrap()).collect();
+    for (i, ticket) in tickets.into_iter().enumerate() {
+        let answer = connection.poll(LONG).unwrap().expect("an answer");
+        assert_eq!((answer.ticket, answer.api), (ticket, Api::Flush));
+        assert_eq!(durable(&connection), i as i64);
     }
+    assert_eq!(connection.in_flight(), 0);
 }
 
 /// A time-out loses nothing, even in the middle of a frame. The late answer is skipped, and the
 /// next call gets its own.
 #[test]
 fn timeouts_lose_nothing() {
-    for transport in transports() {
-        let (go, wait) = std::sync::mpsc::channel::<()>();
-        let wait = Mutex::new(wait);
-        let address = start(move |_, mut peer| {
-            let (header, body) = peer.next_after_hello().unwrap();
+    let (go, wait) = std::sync::mpsc::channel::<()>();
+    let wait = Mutex::new(wait);
+    let address = start(move |_, mut peer| {
+        let (header, body) = peer.next_after_hello().unwrap();
+        let response = echo(&mut peer, &body);
+        let late = Peer::encoded(&header, &response);
+        peer.raw(&late[..9]);
+        wait.lock().unwrap().recv().unwrap();
+        peer.raw(&late[9..15]);
+        wait.lock().unwrap().recv().unwrap();
+        peer.raw(&late[15..]);
+        while let Some((header, body)) = peer.next_after_hello() {
             let response = echo(&mut peer, &body);
-            let late = Peer::encoded(&header, &response);
-            peer.raw(&late[..9]);
-            wait.lock().unwrap().recv().unwrap();
-            peer.raw(&late[9..15]);
-            wait.lock().unwrap().recv().unwrap();
-            peer.raw(&late[15..]);
-            while let Some((header, body)) = peer.next_after_hello() {
-                let response = echo(&mut peer, &body);
-                peer.answer(&header, &response);
-            }
-        });
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        let error = connection.call_within(&flush(1), SHORT).unwrap_err();
-        assert!(matches!(error, Error::TimedOut { api: Api::Flush, .. }), "{error}");
-        go.send(()).unwrap();
-        assert!(connection.poll(SHORT).unwrap().is_none(), "it was given up");
-        go.send(()).unwrap();
-        for i in 2..5 {
-            connection.call(&flush(i)).unwrap();
-            assert_eq!(durable(&connection), i64::from(i));
+            peer.answer(&header, &response);
         }
+    });
+    let mut connection = Connection::open(&address).unwrap();
+    let error = connection.call_within(&flush(1), SHORT).unwrap_err();
+    assert!(matches!(error, Cause::TimedOut { api: Api::Flush, .. }), "{error}");
+    go.send(()).unwrap();
+    assert!(connection.poll(SHORT).unwrap().is_none(), "it was given up");
+    go.send(()).unwrap();
+    for i in 2..5 {
+        connection.call(&flush(i)).unwrap();
+        assert_eq!(durable(&connection), i64::from(i));
     }
 }
 
@@ -115,23 +110,21 @@ fn timeouts_lose_nothing() {
 /// byte is lost.
 #[test]
 fn trickling_answers_survive_any_number_of_timeouts() {
-    for transport in transports() {
-        let address = start(|_, mut peer| {
-            let (header, body) = peer.next_after_hello().unwrap();
-            let response = echo(&mut peer, &body);
-            for byte in Peer::encoded(&header, &response) {
-                peer.raw(&[byte]);
-                thread::sleep(Duration::from_millis(4));
-            }
-            peer.next();
-        });
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        let ticket = connection.send(&flush(77)).unwrap();
-        let short = Duration::from_millis(1);
-        let answer = (0..10_000).find_map(|_| connection.poll(short).unwrap());
-        assert_eq!(answer.expect("the bytes came").ticket, ticket);
-        assert_eq!(durable(&connection), 77);
-    }
+    let address = start(|_, mut peer| {
+        let (header, body) = peer.next_after_hello().unwrap();
+        let response = echo(&mut peer, &body);
+        for byte in Peer::encoded(&header, &response) {
+            peer.raw(&[byte]);
+            thread::sleep(Duration::from_millis(4));
+        }
+        peer.next();
+    });
+    let mut connection = Connection::open(&address).unwrap();
+    let ticket = connection.send(&flush(77)).unwrap();
+    let short = Duration::from_millis(1);
+    let answer = (0..10_000).find_map(|_| connection.poll(short).unwrap());
+    assert_eq!(answer.expect("the bytes came").ticket, ticket);
+    assert_eq!(durable(&connection), 77);
 }
 
 /// `TCP_CORK` puts the last bytes and the FIN into one segment, so they raise a single edge of
@@ -146,35 +139,33 @@ fn a_close_that_arrives_with_the_last_bytes_is_noticed() {
     });
     let (done, errors) = std::sync::mpsc::channel();
     thread::spawn(move || {
-        let builder = ringlog_client::blocking::Client::builder();
+        let builder = Client::builder();
         let client = builder.request_timeout(STUCK_AFTER * 10).connect(&address).unwrap();
         (0..20).try_for_each(|_| done.send(client.describe_topic("t").unwrap_err()))
     });
     for _ in 0..20 {
         let error = errors.recv_timeout(STUCK_AFTER).expect("the client waits for its timeout");
-        assert_eq!(error.kind(), ringlog_client::ErrorKind::Disconnected, "{error}");
+        assert_eq!(error.kind(), ErrorKind::Disconnected, "{error}");
     }
 }
 
 /// Non-blocking polls eventually deliver the response.
 #[test]
 fn glances_bring_answers() {
-    for transport in transports() {
-        let address = start(|_, mut peer| {
-            while let Some((header, body)) = peer.next_after_hello() {
-                let response = echo(&mut peer, &body);
-                peer.answer(&header, &response);
-            }
-        });
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        for i in 0..20 {
-            connection.send(&flush(i)).unwrap();
-            let give_up = Instant::now() + LONG;
-            while connection.poll(Duration::ZERO).unwrap().is_none() {
-                assert!(Instant::now() < give_up, "{} never sees its answer", transport.name());
-            }
-            assert_eq!(durable(&connection), i64::from(i));
+    let address = start(|_, mut peer| {
+        while let Some((header, body)) = peer.next_after_hello() {
+            let response = echo(&mut peer, &body);
+            peer.answer(&header, &response);
         }
+    });
+    let mut connection = Connection::open(&address).unwrap();
+    for i in 0..20 {
+        connection.send(&flush(i)).unwrap();
+        let give_up = Instant::now() + LONG;
+        while connection.poll(Duration::ZERO).unwrap().is_none() {
+            assert!(Instant::now() < give_up, "the answer is never seen");
+        }
+        assert_eq!(durable(&connection), i64::from(i));
     }
 }
 
@@ -187,9 +178,9 @@ fn calls_do_not_steal_pipelined_answers() {
             peer.answer(&header, &response);
         }
     });
-    let mut connection = Connection::open(&address, &options(Transport::Blocking)).unwrap();
+    let mut connection = Connection::open(&address).unwrap();
     connection.send(&flush(1)).unwrap();
-    assert!(matches!(connection.call(&flush(2)), Err(Error::Full { in_flight: 1, .. })));
+    assert!(matches!(connection.call(&flush(2)), Err(Cause::Full { in_flight: 1, .. })));
     connection.poll(LONG).unwrap().expect("the first answer");
     connection.call(&flush(2)).unwrap();
     assert_eq!(durable(&connection), 2);
@@ -201,12 +192,12 @@ fn in_flight_is_bounded() {
         peer.in_flight_max = 4;
         while peer.next_after_hello().is_some() {}
     });
-    let mut connection = Connection::open(&address, &options(Transport::Blocking)).unwrap();
+    let mut connection = Connection::open(&address).unwrap();
     for i in 0..4 {
         connection.send(&flush(i)).unwrap();
     }
     let error = connection.send(&flush(4)).unwrap_err();
-    assert!(matches!(error, Error::Full { in_flight: 4, max: 4 }), "{error}");
+    assert!(matches!(error, Cause::Full { in_flight: 4, max: 4 }), "{error}");
     assert!(!connection.is_broken());
 }
 
@@ -214,116 +205,86 @@ fn in_flight_is_bounded() {
 #[test]
 fn a_send_does_not_wait_for_a_peer_that_waits_for_us() {
     const ANSWER: usize = 4 << 20;
-    for transport in transports() {
-        let address = start(|_, mut peer| {
-            let mut headers = Vec::new();
-            for _ in 0..4 {
-                headers.push(peer.next_after_hello().unwrap().0);
-            }
-            let head = PartHead {
-                handle: Handle(1),
-                error: 0,
-                start: 0,
-                high_watermark: 0,
-                len: ANSWER as u32,
-            };
-            let bytes = vec![7; ANSWER];
-            for header in headers {
-                let parts = vec![PartData { head, bytes: &bytes }];
-                peer.answer(&header, &FetchResponse { parts });
-            }
-            let (header, _) = peer.next().unwrap(); // reads only now
-            peer.answer(&header, &produced(3));
-            peer.next();
-        });
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        let part = FetchPart { handle: Handle(1), offset: 0, last_epoch: -1, max_bytes: 1 };
-        let fetch = FetchRequest {
-            max_bytes: 1,
-            min_bytes: 1,
-            max_wait_ms: 0,
-            isolation: Isolation::ReadUncommitted,
-            parts: Parts::List(&[part]),
+    let address = start(|_, mut peer| {
+        let mut headers = Vec::new();
+        for _ in 0..4 {
+            headers.push(peer.next_after_hello().unwrap().0);
+        }
+        let head = PartHead {
+            handle: Handle(1),
+            error: 0,
+            start: 0,
+            high_watermark: 0,
+            len: ANSWER as u32,
         };
-        for _ in 0..4 {
-            connection.send(&fetch).unwrap();
+        let bytes = vec![7; ANSWER];
+        for header in headers {
+            let parts = vec![PartData { head, bytes: &bytes }];
+            peer.answer(&header, &FetchResponse { parts });
         }
-        let batches = vec![9; 16 << 20];
-        connection.send_batches(Handle(1), AckLevel::None, &batches).unwrap();
-        for _ in 0..4 {
-            let answer = connection.poll(LONG).unwrap().expect("a fetch answer");
-            assert_eq!(answer.api, Api::Fetch);
-            assert_eq!(connection.body().len(), 2 + 26 + ANSWER);
-        }
-        assert_eq!(connection.poll(LONG).unwrap().expect("the ack").api, Api::Produce);
+        let (header, _) = peer.next().unwrap(); // reads only now
+        peer.answer(&header, &produced(3));
+        peer.next();
+    });
+    let mut connection = Connection::open(&address).unwrap();
+    let part = FetchPart { handle: Handle(1), offset: 0, last_epoch: -1, max_bytes: 1 };
+    let fetch = FetchRequest {
+        max_bytes: 1,
+        min_bytes: 1,
+        max_wait_ms: 0,
+        isolation: Isolation::ReadUncommitted,
+        parts: Parts::List(&[part]),
+    };
+    for _ in 0..4 {
+        connection.send(&fetch).unwrap();
     }
+    let batches = vec![9; 16 << 20];
+    connection.send_batches(Handle(1), AckLevel::None, &batches).unwrap();
+    for _ in 0..4 {
+        let answer = connection.poll(LONG).unwrap().expect("a fetch answer");
+        assert_eq!(answer.api, Api::Fetch);
+        assert_eq!(connection.body().len(), 2 + 26 + ANSWER);
+    }
+    assert_eq!(connection.poll(LONG).unwrap().expect("the ack").api, Api::Produce);
 }
 
 #[test]
 fn a_frame_past_the_servers_limit_is_never_sent() {
     let address = start(|_, mut peer| while peer.next_after_hello().is_some() {});
-    let mut connection = Connection::open(&address, &options(Transport::Blocking)).unwrap();
+    let mut connection = Connection::open(&address).unwrap();
     let max = connection.batches_bytes_max();
     let batches = vec![0; max + 1];
     let error = connection.send_batches(Handle(1), AckLevel::None, &batches).unwrap_err();
-    assert!(matches!(error, Error::Unsendable(_)), "{error}");
+    assert!(matches!(error, Cause::Unsendable(_)), "{error}");
     assert!(!connection.is_broken());
     assert_eq!(connection.in_flight(), 0);
     connection.send_batches(Handle(1), AckLevel::None, &batches[1..]).unwrap();
-}
-
-#[test]
-fn connecting_is_tried_again() {
-    // Nobody listens. The error names the address, after as many attempts as the options allow.
-    let port = closed_port();
-    let nobody = &port.address;
-    let twice = Backoff { attempts_max: 2, ..quick() };
-    let error = Client::connect(nobody, options(Transport::Blocking), twice).err().unwrap();
-    assert!(matches!(&error, Error::Io { action: "connecting", .. }), "{error}");
-    assert!(error.to_string().contains(nobody), "{error}");
-    // The server drops the first connections, as one that is still starting does.
-    for transport in transports() {
-        let address = start(|number, mut peer| {
-            if number >= 3 {
-                while peer.next_after_hello().is_some() {}
-            }
-        });
-        client(&address, transport);
-    }
 }
 
 /// If a kept connection has died, the client opens a new one for a request that only reads. It
 /// never repeats a request that changes something.
 #[test]
 fn questions_survive_a_lost_connection() {
-    for transport in transports() {
-        let creates = Arc::new(AtomicUsize::new(0));
-        let log = Arc::new(Mutex::new(Log::default()));
-        let (seen, shared) = (Arc::clone(&creates), Arc::clone(&log));
-        let address = start(move |_, mut peer| {
-            // The server answers one request on each connection and then closes it.
-            let Some((header, body)) = peer.next_after_hello() else { return };
-            if header.api == Api::CreateTopic.to_wire() {
-                seen.fetch_add(1, Ordering::SeqCst);
-            } else {
-                shared.lock().unwrap().serve(&mut peer, &header, &body);
-            }
-        });
-        let mut client = client(&address, transport);
-        for _ in 0..3 {
-            client.refresh(None).unwrap();
-            assert_eq!(client.metadata().topics().count(), 1);
+    let creates = Arc::new(AtomicUsize::new(0));
+    let log = Arc::new(Mutex::new(Log::default()));
+    let (seen, shared) = (Arc::clone(&creates), Arc::clone(&log));
+    let address = start(move |_, mut peer| {
+        // The server answers one request on each connection and then closes it.
+        let Some((header, body)) = peer.next_after_hello() else { return };
+        if header.api == Api::CreateTopic.to_wire() {
+            seen.fetch_add(1, Ordering::SeqCst);
+        } else {
+            shared.lock().unwrap().serve(&mut peer, &header, &body);
         }
-        assert_eq!(client.list_offsets("t", 0, special::LATEST).unwrap().0, 0);
-        let mut lost = 0;
-        while creates.load(Ordering::SeqCst) == 0 {
-            let error = client.create_topic("new", 1, &[]).unwrap_err();
-            assert!(error.is_disconnect(), "{error}");
-            lost += 1;
-            assert!(lost < 5);
-        }
-        assert_eq!(creates.load(Ordering::SeqCst), 1, "an order is not repeated");
+    });
+    let client = Client::connect(&address).unwrap();
+    for _ in 0..3 {
+        assert_eq!(client.topics().unwrap().len(), 1);
     }
+    assert_eq!(client.list_offsets("t", 0, special::LATEST).unwrap().0, 0);
+    let error = client.create_topic("new", 1, &[]).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Disconnected, "{error}");
+    assert_eq!(creates.load(Ordering::SeqCst), 1, "an order is not repeated");
 }
 
 #[test]
@@ -342,24 +303,22 @@ fn garbage_from_the_server_breaks_the_connection() {
         ("of api 12 to a request of api 10", flush_answer(2, 12)),
         ("matches no request", [flush_answer(2, 10), flush_answer(3, 10)].concat()),
     ];
-    for transport in transports() {
-        for (named, bytes) in garbage.clone() {
-            let address = start(move |_, mut peer| {
-                peer.next_after_hello();
-                peer.raw(&bytes);
-                peer.next();
-            });
-            let mut connection = Connection::open(&address, &options(transport)).unwrap();
-            let first = connection.call(&flush(1));
-            let error = match first {
-                Ok(()) => connection.poll(LONG).unwrap_err(),
-                Err(error) => error,
-            };
-            assert!(matches!(error, Error::Protocol { .. }), "{error}");
-            assert!(error.to_string().contains(named), "{named}: {error}");
-            assert!(connection.is_broken());
-            assert!(matches!(connection.send(&flush(2)), Err(Error::Closed { .. })));
-        }
+    for (named, bytes) in garbage.clone() {
+        let address = start(move |_, mut peer| {
+            peer.next_after_hello();
+            peer.raw(&bytes);
+            peer.next();
+        });
+        let mut connection = Connection::open(&address).unwrap();
+        let first = connection.call(&flush(1));
+        let error = match first {
+            Ok(()) => connection.poll(LONG).unwrap_err(),
+            Err(error) => error,
+        };
+        assert!(matches!(error, Cause::Protocol { .. }), "{error}");
+        assert!(error.to_string().contains(named), "{named}: {error}");
+        assert!(connection.is_broken());
+        assert!(matches!(connection.send(&flush(2)), Err(Cause::Closed { .. })));
     }
 }
 
@@ -373,22 +332,10 @@ fn a_body_that_cannot_be_read_is_an_error() {
         peer.raw(&frame);
         peer.next();
     });
-    let mut connection = Connection::open(&address, &options(Transport::Blocking)).unwrap();
+    let mut connection = Connection::open(&address).unwrap();
     connection.call(&flush(1)).unwrap();
     let error = connection.response::<FlushResponse>().unwrap_err();
-    assert!(matches!(error, Error::Protocol { source: MachineError::Wire(_), .. }), "{error}");
-}
-
-/// Both transports end cleanly while a read is in flight.
-#[test]
-fn dropping_a_connection_with_a_read_in_flight_ends() {
-    for transport in transports() {
-        let address = start(|_, mut peer| while peer.next_after_hello().is_some() {});
-        let mut connection = Connection::open(&address, &options(transport)).unwrap();
-        connection.send(&flush(1)).unwrap();
-        assert!(connection.poll(Duration::from_millis(5)).unwrap().is_none());
-        drop(connection);
-    }
+    assert!(matches!(error, Cause::Protocol { source: MachineError::Wire(_), .. }), "{error}");
 }
 
 mod model {
@@ -400,7 +347,7 @@ mod model {
 
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use ringlog_client::raw::machine::{Machine, SendError, Ticket};
+    use ringlog_client::internals::{Machine, SendError, Ticket};
     use ringlog_wire::protocol::Message;
     use ringlog_wire::protocol::api::{Api, RequestHeader, encode_response};
     use ringlog_wire::protocol::frame::{Scan, scan_request};

@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use ringlog_client::blocking::Client;
-use ringlog_client::raw::{self as raw, Backoff, Options, Producer, ProducerOptions};
 use ringlog_client::{ErrorKind, Fate, Record};
 use ringlog_wire::protocol::offsets::special;
 use ringlog_wire::types::ShardId;
@@ -34,13 +33,8 @@ fn port_of(address: &str) -> u16 {
     address.rsplit_once(':').unwrap().1.parse().unwrap()
 }
 
-fn raw_client(address: &str) -> raw::Client {
-    let once = Backoff { attempts_max: 1, ..Backoff::default() };
-    raw::Client::connect(address, Options::default(), once).unwrap()
-}
-
 fn records_in(server: &Server, topic: &str) -> i64 {
-    let mut client = server.client();
+    let client = server.client();
     let count = client.describe_topic(topic).unwrap().partitions.len() as u32;
     (0..count).map(|at| client.list_offsets(topic, at, special::LATEST).unwrap().0).sum()
 }
@@ -107,7 +101,7 @@ fn a_shard_address_that_leads_elsewhere_is_an_error_with_advice() {
         proxy.bytes.store(0, SeqCst);
         drop(producer);
         assert!(proxy.bytes.load(SeqCst) < 2_000, "a producer that gave up does not keep dialling");
-        check(raw_client(&proxy.address()).open(ShardId(1)).err().unwrap().to_string());
+        check(client.open(ShardId(1)).err().unwrap().to_string());
         for command in ["produce", "consume"] {
             let words = format!("{command} t --partition {partition}");
             let (is_ok, output) = run(&proxy.address(), &words, "x");
@@ -130,8 +124,6 @@ fn a_reconnect_that_reaches_another_server_is_an_error() {
     producer.send("stored").unwrap();
     let mut consumer = client.consumer("t").open().unwrap();
     consumer.recv().unwrap();
-    let mut raw = raw_client(&proxy.address());
-    let mut raw_producer = Producer::new(&mut raw, "t", 0, ProducerOptions::default()).unwrap();
 
     *proxy.server.lock().unwrap() = second.addresses[0].parse().unwrap();
     first.kill();
@@ -140,18 +132,11 @@ fn a_reconnect_that_reaches_another_server_is_an_error() {
         consumer.recv().unwrap_err(),
         client.delete_records("t", 0, 0).unwrap_err(),
         client.delete_topic("other").unwrap_err(),
+        client.roll("t", 0).unwrap_err(),
+        client.producer("t").idempotence(false).open().err().unwrap(),
     ] {
         assert!(error.kind() == ErrorKind::WrongServer && !error.is_retriable(), "{error:?}");
-    }
-    raw_producer.send(None, Some(b"astray"), &[], 1).unwrap();
-    let plain = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
-    for error in [
-        raw_producer.finish().unwrap_err(),
-        Producer::new(&mut raw, "t", 0, plain).err().unwrap(),
-        raw.roll("t", 0).unwrap_err(),
-    ] {
         assert!(error.to_string().contains("another server answers here now"), "{error}");
-        assert!(!error.is_retriable());
     }
     assert_eq!(records_in(&second, "other"), 0);
 }

@@ -7,7 +7,7 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use ringlog_client::blocking::Client;
-use ringlog_client::raw::partition_for_key;
+use ringlog_client::internals::partition_for_key;
 use ringlog_client::{ErrorKind, Record, Start};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};

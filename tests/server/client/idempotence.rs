@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use crate::support::process::Server;
 use crate::support::proxy::Proxy;
+use crate::support::records::values_in;
 
 use ringlog::server::config::PreallocFlag;
 use ringlog::server::config::{FetchPathFlag, Flags};
 use ringlog::server::{RunningServer, start};
-use ringlog_client::raw::{
-    Backoff, Client, Connection, Consumer, ConsumerOptions, Error, IDEMPOTENT_IN_FLIGHT_MAX,
-    Options, Producer, ProducerOptions, Start,
-};
+use ringlog_client::Record;
+use ringlog_client::blocking::Client;
+use ringlog_client::internals::{Cause, Connection, IDEMPOTENT_IN_FLIGHT_MAX};
 use ringlog_engine::format::batch::Codec;
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_wire::errors::ErrorCode;
@@ -36,10 +36,10 @@ fn serve(dir: &std::path::Path) -> RunningServer {
 }
 
 fn connect(address: SocketAddr) -> Client {
-    Client::connect(&address.to_string(), Options::default(), Backoff::default()).unwrap()
+    Client::connect(&address.to_string()).unwrap()
 }
 
-fn init(client: &mut Connection, id: i64, epoch: i16) -> Result<InitProducerResponse, Error> {
+fn init(client: &mut Connection, id: i64, epoch: i16) -> Result<InitProducerResponse, Cause> {
     let request =
         InitProducerRequest { transactional_id: None, timeout_ms: 0, producer_id: id, epoch };
     client.call(&request)?;
@@ -56,14 +56,14 @@ fn a_made_up_producer_id_does_not_use_up_those_of_all_others() {
     let dir = tempfile::tempdir().unwrap();
     let serve = || Server::start(&dir.path().join("data"), 1, &["--fetch-path", "send"], |_| {});
     let mut server = serve();
-    let mut client = server.client();
+    let client = server.client();
     client.create_topic("t", 1, &[]).unwrap();
     let handle = client.partition("t", 0).unwrap().handle;
-    let mut connection = Connection::open(&server.addresses[0], &Options::default()).unwrap();
+    let mut connection = Connection::open(&server.addresses[0]).unwrap();
     produce(&mut connection, handle, &batch(i64::MAX, 0, 0)).unwrap();
     assert!(server.stop().success());
     let server = serve();
-    let mut connection = Connection::open(&server.addresses[0], &Options::default()).unwrap();
+    let mut connection = Connection::open(&server.addresses[0]).unwrap();
     assert!(init(&mut connection, -1, -1).unwrap().producer_id > 0);
 }
 
@@ -74,7 +74,7 @@ fn producer_ids_are_new_after_every_start_and_epochs_rise_on_request() {
     for _ in 0..3 {
         let server = serve(dir.path());
         let address = server.addresses[0].to_string();
-        let mut connection = Connection::open(&address, &Options::default()).unwrap();
+        let mut connection = Connection::open(&address).unwrap();
         for _ in 0..3 {
             let got = init(&mut connection, -1, -1).unwrap();
             assert!(got.producer_id > last && got.epoch == 0, "{got:?} after {last}");
@@ -101,7 +101,7 @@ fn batch(id: i64, epoch: i16, sequence: i32) -> Vec<u8> {
     builder.finish(Codec::None, None).unwrap().to_vec()
 }
 
-fn produce(connection: &mut Connection, handle: Handle, bytes: &[u8]) -> Result<i64, Error> {
+fn produce(connection: &mut Connection, handle: Handle, bytes: &[u8]) -> Result<i64, Cause> {
     connection.send_batches(handle, AckLevel::Durable, bytes)?;
     let answer = connection.poll(Duration::from_secs(30))?.expect("an answer");
     connection.check(&answer)?;
@@ -114,14 +114,14 @@ fn produce(connection: &mut Connection, handle: Handle, bytes: &[u8]) -> Result<
 fn verdicts_have_kafkas_numbers_and_say_what_is_due() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
-    let mut client = connect(server.addresses[0]);
+    let client = connect(server.addresses[0]);
     client.create_topic("t", 1, &[("message.timestamp.type", "LogAppendTime")]).unwrap();
     let owner = client.partition("t", 0).unwrap();
     let mut connection = client.open(owner.shard).unwrap();
     let mut send = |id, epoch, sequence| {
         let got = produce(&mut connection, owner.handle, &batch(id, epoch, sequence));
         got.map_err(|error| match error {
-            Error::Server(error) => (error.code().unwrap(), error.detail),
+            Cause::Server(error) => (error.code().unwrap(), error.detail),
             other => panic!("{other}"),
         })
     };
@@ -138,7 +138,7 @@ fn verdicts_have_kafkas_numbers_and_say_what_is_due() {
     assert_eq!(send(7, 4, 0), Ok(4));
     assert_eq!(send(8, 0, i32::MAX), Ok(5));
     assert_eq!(send(8, 0, 0), Ok(6), "sequences go round");
-    let stats = client.stats(1).unwrap();
+    let stats = client.stats().unwrap();
     let counter = |name: &str| stats.counters.iter().find(|(known, _)| known == name).unwrap().1;
     let counted = ["duplicates", "out_of_order", "producers_known"].map(counter);
     assert_eq!(counted, [1, 3, 3]);
@@ -152,25 +152,15 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
     let proxy = Proxy::start(server.addresses[0], None);
-    let mut direct = connect(server.addresses[0]);
+    let direct = connect(server.addresses[0]);
     direct.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
-    let mut client =
-        Client::connect(&proxy.address(), Options::default(), Backoff::default()).unwrap();
-    let options = ProducerOptions {
-        ack: AckLevel::Durable,
-        batch_bytes: 1,
-        ack_timeout: Duration::from_secs(60),
-        ..ProducerOptions::default()
-    };
-    let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-    let send = |producer: &mut Producer, value: &str| {
-        producer.send(None, Some(value.as_bytes()), &[], 1_000).unwrap();
-        producer.send_open().unwrap();
-    };
-    send(&mut producer, "0");
-    producer.finish().unwrap();
+    let client = Client::connect(&proxy.address()).unwrap();
+    // Without a linger time, a record would wait for the ack of the one before it.
+    let builder = client.producer("t").acks(AckLevel::Durable).linger(Duration::ZERO);
+    let mut producer = builder.batch_bytes(1).open().unwrap();
+    let mut acks = vec![producer.send("0").unwrap()];
     proxy.mute.store(true, Ordering::SeqCst);
-    (1..10).for_each(|number| send(&mut producer, &number.to_string()));
+    let mut deliveries = Vec::from_iter((1..10).map(|at| producer.queue(at.to_string()).unwrap()));
     while direct.list_offsets("t", 0, special::LATEST).unwrap().0 < 10 {
         std::thread::yield_now();
     }
@@ -178,15 +168,12 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let server = serve(dir.path());
     *proxy.server.lock().unwrap() = server.addresses[0];
     proxy.mute.store(false, Ordering::SeqCst);
-    send(&mut producer, "10");
-    producer.finish().unwrap();
-    let acks: Vec<_> = producer.drain_acks().map(|ack| (ack.sent.number, ack.result)).collect();
-    let bases: Vec<_> =
-        acks.iter().map(|(_, met)| met.as_ref().unwrap().base.map(|base| base.get())).collect();
-    assert!(acks.iter().map(|(number, _)| *number).eq(0..11), "{acks:?}");
+    deliveries.push(producer.queue("10").unwrap());
+    acks.extend(deliveries.into_iter().map(|delivery| producer.wait(delivery).unwrap()));
+    let bases: Vec<_> = acks.iter().map(|ack| ack.offset).collect();
     let is_known = |offset: &i64| !(1..5).contains(offset);
     assert!(bases.iter().copied().eq((0..11).map(|at| Some(at).filter(is_known))), "{bases:?}");
-    assert!(acks.iter().all(|(_, met)| met.as_ref().unwrap().level_met == AckLevel::Durable));
+    assert!(acks.iter().all(|ack| ack.level == AckLevel::Durable));
     let end = connect(server.addresses[0]).list_offsets("t", 0, special::LATEST).unwrap().0;
     assert_eq!(end, 11, "nothing twice");
     server.stop().unwrap();
@@ -198,98 +185,45 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
 fn broken_connections_lose_nothing_and_repeat_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve(dir.path());
-    let mut client = connect(server.addresses[0]);
+    let client = connect(server.addresses[0]);
     client.create_topic("t", 1, &[("retention.ms", "-1")]).unwrap();
     let threads: Vec<_> = (0..3)
         .map(|name| {
             let proxy = Proxy::start(server.addresses[0], Some(name));
-            std::thread::spawn(move || send_through(&proxy.address(), name))
+            std::thread::spawn(move || send_through(&proxy, name))
         })
         .collect();
-    let reconnects: u64 = threads.into_iter().map(|thread| thread.join().unwrap()).sum();
+    let reconnects: usize = threads.into_iter().map(|thread| thread.join().unwrap()).sum();
     assert!(reconnects > 10, "connections were lost: {reconnects}");
-    let options = ConsumerOptions { max_wait: Duration::ZERO, ..ConsumerOptions::default() };
-    let mut consumer = Consumer::new(&mut client, "t", 0, Start::Earliest, options).unwrap();
     let mut next = [0; 3];
-    while !consumer
-        .poll(|record| {
-            let text = std::str::from_utf8(record.value.unwrap()).unwrap();
-            let (name, number) = text.trim_end_matches('.').split_once(' ').unwrap();
-            let name: usize = name.parse().unwrap();
-            assert_eq!(number.parse::<u64>().unwrap(), next[name], "of producer {name}");
-            next[name] += 1;
-        })
-        .unwrap()
-        .at_end()
-    {}
+    for text in values_in(&client, "t", 0) {
+        let (name, number) = text.trim_end_matches('.').split_once(' ').unwrap();
+        let name: usize = name.parse().unwrap();
+        assert_eq!(number.parse::<u64>().unwrap(), next[name], "of producer {name}");
+        next[name] += 1;
+    }
     assert_eq!(next, [RECORDS; 3]);
     server.stop().unwrap();
 }
 
-const RECORDS: u64 = 1500;
+const RECORDS: u64 = 4000;
 
 /// Sends all records through the proxy. Returns how often the producer had to connect again.
-fn send_through(proxy: &str, name: u64) -> u64 {
-    let reconnect = Backoff {
-        first: Duration::from_millis(1),
-        cap: Duration::from_millis(5),
-        attempts_max: 1000,
-    };
-    let mut client = loop {
-        // The proxy cuts these connections, too.
-        let tried = Client::connect(proxy, Options::default(), reconnect.clone());
-        if let Ok(client) = tried {
-            break client;
-        }
-    };
-    let options = || ProducerOptions {
-        ack: AckLevel::Durable,
-        batch_bytes: 400,
-        in_flight_max: 64,
-        reconnect: reconnect.clone(),
-        ..ProducerOptions::default()
-    };
-    let mut producer = loop {
-        if let Ok(producer) = Producer::new(&mut client, "t", 0, options()) {
-            break producer;
-        }
-    };
+fn send_through(proxy: &Proxy, name: u64) -> usize {
+    // The proxy cuts these connections, too.
+    let patient = Client::builder().wait_for_server(Duration::from_secs(30));
+    let client = patient.connect(&proxy.address()).unwrap();
+    let builder = client.producer("t").acks(AckLevel::Durable).batch_bytes(400);
+    let mut producer = (0..100).find_map(|_| builder.clone().open().ok()).unwrap();
+    let connections = proxy.connections.load(Ordering::SeqCst);
+    let mut deliveries = Vec::new();
     for number in 0..RECORDS {
         let value = format!("{name} {number}{}", ".".repeat(number as usize % 50));
-        producer.send(None, Some(value.as_bytes()), &[], 1_000).unwrap();
+        deliveries.push(producer.queue(Record::new(&value).timestamp_ms(1_000)).unwrap());
     }
-    producer.finish().unwrap();
-    let mut acked = 0;
-    for ack in producer.drain_acks() {
-        assert_eq!(ack.sent.first_record, acked, "acks come in order");
-        assert_eq!(ack.result.unwrap().level_met, AckLevel::Durable);
-        acked += u64::from(ack.sent.records);
+    for delivery in deliveries {
+        assert_eq!(producer.wait(delivery).unwrap().level, AckLevel::Durable);
     }
-    assert_eq!(acked, RECORDS);
-    producer.reconnects()
-}
-
-/// If a batch is refused, the batches sent after it fail, too. The next one begins a new epoch.
-#[test]
-fn a_refused_batch_breaks_the_sequence_off_and_the_next_begins_anew() {
-    let dir = tempfile::tempdir().unwrap();
-    let server = serve(dir.path());
-    let mut client = connect(server.addresses[0]);
-    client.create_topic("t", 1, &[("max.message.bytes", "200")]).unwrap();
-    let options = ProducerOptions { batch_bytes: 1, ..ProducerOptions::default() };
-    let mut producer = Producer::new(&mut client, "t", 0, options).unwrap();
-    let long = "x".repeat(300);
-    for value in ["a", &long, "behind", "also behind"] {
-        producer.send(None, Some(value.as_bytes()), &[], 1_000).unwrap();
-    }
-    producer.finish().unwrap();
-    producer.send(None, Some(b"anew"), &[], 1_000).unwrap();
-    producer.finish().unwrap();
-    let got: Vec<_> = producer
-        .drain_acks()
-        .map(|ack| ack.result.map(|met| met.base.unwrap().get()).map_err(|e| e.code().unwrap()))
-        .collect();
-    let gap = Err(ErrorCode::OutOfOrderSequenceNumber);
-    assert_eq!(got, [Ok(0), Err(ErrorCode::MessageTooLarge), gap, gap, Ok(1)]);
-    server.stop().unwrap();
+    // Each attempt takes a connection for the metadata and one for the batches.
+    (proxy.connections.load(Ordering::SeqCst) - connections) / 2 - 1
 }

@@ -14,7 +14,7 @@ use crate::support::process::{Server, ringlog};
 
 /// Appends batches in one request, so that readers see all of them at once.
 fn append(server: &Server, partition: u32, batches: &[u8]) {
-    let mut client = server.client();
+    let client = server.client();
     let owner = client.partition("t", partition).unwrap();
     let request = ProduceRequest { handle: owner.handle, ack: AckLevel::Policy, batches };
     client.call(owner.shard, &request).unwrap();

@@ -67,7 +67,7 @@ fn offsets_go_with_their_topic_although_the_server_dies_before_the_tombstones() 
     let served = Served::new(&["--checkpoint-interval=10ms"]);
     store_brokers_offset(&served);
     assert_eq!(fetch(&served, "g", "t"), Ok(60));
-    let mut client = served.server.client();
+    let client = served.server.client();
     client.alter_topic(OFFSETS, &[("max.message.bytes", Some("1"))]).unwrap();
     recreate_topic(&served);
     wait_until("the failure", || !served.server.lines("are not served").is_empty());

@@ -167,7 +167,7 @@ fn a_commit_is_on_the_disk_when_it_is_acked_and_the_group_goes_on_after_a_kill()
     let mut member = Member::new(&served);
     member.join_and_sync();
     // A broker's topic has no policy of its own, so each commit has to ask for its flush.
-    let mut client = served.server.client();
+    let client = served.server.client();
     client.alter_topic("__consumer_offsets", &[("flush.policy", Some("os"))]).unwrap();
     (1..=100).for_each(|offset| member.peer.send(9, member.commit_request(offset)));
     (1..=100).for_each(|_| drop(member.peer.receive::<OffsetCommitRequest>(9)));

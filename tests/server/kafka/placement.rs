@@ -112,7 +112,7 @@ fn every_other_topic_is_spread_over_the_shards_and_the_drives() {
     let drive = home.path().join("other");
     let flags = ["--data-dir", drive.to_str().unwrap()];
     let server = Server::start(&home.path().join("data"), 2, &flags, |_| {});
-    let (mut client, mut on_first) = (server.client(), 0);
+    let (client, mut on_first) = (server.client(), 0);
     for (number, name) in (0..24).map(|number| (number, format!("t{number}"))) {
         client.create_topic(&name, 1, &[]).unwrap();
         let is_on_first = drive.join(format!("{name}-0")).exists();

@@ -68,7 +68,7 @@ fn a_segment_is_rolled_before_its_index_outgrows_the_memory() {
     // With an entry for every batch, the indexes have a tenth of the size of these records.
     let served = small_server(1, &["--topic-default=index.interval.bytes=0"]);
     let (mut peer, one) = (served.connect(0), batch(1, Codec::None, -1));
-    let mut client = served.server.client();
+    let client = served.server.client();
     let handle = client.partition("t", 0).unwrap().handle;
     let batches = one.repeat(10_000);
     let request = ringlog_wire::protocol::produce::ProduceRequest {

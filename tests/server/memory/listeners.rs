@@ -2,7 +2,7 @@
 
 use std::net::TcpStream;
 
-use ringlog_client::raw::{Connection, Options};
+use ringlog_client::internals::Connection;
 use ringlog_kafka::messages::MetadataRequest;
 
 use crate::kafka::Served;
@@ -37,7 +37,7 @@ fn an_idle_connection_is_probed_within_minutes() {
 #[test]
 fn hello_names_the_advertised_ports_and_kafka_only_the_host() {
     let served = Served::new(&["--advertise=[::1]:17440"]);
-    let connection = Connection::open(&served.server.addresses[0], &Options::default()).unwrap();
+    let connection = Connection::open(&served.server.addresses[0]).unwrap();
     assert_eq!(connection.info().shards[1], "[::1]:17441");
     let brokers = served.connect(0).ask(9, MetadataRequest::default()).brokers;
     assert_eq!(brokers[1].host, "::1");

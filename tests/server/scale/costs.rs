@@ -1,7 +1,7 @@
 //! The cost of a request does not grow with what else the server has. Each test alternates between
 //! a small and a large case, and compares them over several rounds.
 
-use ringlog_client::raw::Client;
+use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch::{Codec, assign};
 use ringlog_wire::protocol::produce::ProduceRequest;
 use ringlog_wire::types::AckLevel;
@@ -32,7 +32,7 @@ fn cheapest(mut costs: impl FnMut(usize) -> [u64; 2]) -> [u64; 2] {
     [0, 1].map(|case| rounds.iter().map(|round| round[case]).min().unwrap())
 }
 
-fn append(client: &mut Client, topic: &str, records: &[u8]) {
+fn append(client: &Client, topic: &str, records: &[u8]) {
     let place = client.partition(topic, 0).unwrap();
     let mut connection = client.open(place.shard).unwrap();
     let request = ProduceRequest { handle: place.handle, ack: AckLevel::Written, batches: records };

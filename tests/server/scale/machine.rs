@@ -5,7 +5,6 @@ use std::process::Command;
 
 use ringlog_engine::io::process::affinity::allowed_cores;
 use ringlog_kafka::messages::*;
-use ringlog_wire::protocol::stats::flags::COUNTERS;
 use ringlog_wire::types::ShardId;
 
 use super::{create, in_memory, threads};
@@ -37,9 +36,9 @@ fn no_other_thread_runs_on_the_core_of_a_shard() {
 }
 
 fn partitions_by_shard(server: &Server) -> Vec<u64> {
-    let mut client = server.client();
+    let client = server.client();
     let of_shard = |shard| {
-        let counters = client.stats_of(ShardId(shard), COUNTERS).unwrap().counters;
+        let counters = client.stats_of(ShardId(shard)).unwrap().counters;
         counters.iter().find(|(name, _)| name == "partitions_open").unwrap().1
     };
     (0..server.addresses.len() as u16).map(of_shard).collect()

@@ -46,6 +46,6 @@ fn threads(server: &Server) -> Vec<(String, PathBuf)> {
 }
 
 fn counter(server: &Server, name: &str) -> u64 {
-    let stats = server.client().stats(ringlog_wire::protocol::stats::flags::COUNTERS).unwrap();
+    let stats = server.client().stats().unwrap();
     stats.counters.iter().find(|(known, _)| known == name).unwrap().1
 }

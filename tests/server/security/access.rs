@@ -341,7 +341,7 @@ fn without_logins_nothing_is_managed_and_no_file_appears() {
 
 #[test]
 fn a_right_on_all_topics_cannot_expire_the_offsets_of_all_groups() {
-    use ringlog_client::raw::{Backoff, Client, Options, Security};
+    use ringlog_client::blocking::Client;
 
     let server = Secured::start(LoginFlag::Required, |_, dir| {
         let data = format!("--data-dir={}", dir.join("data").display());
@@ -350,15 +350,7 @@ fn a_right_on_all_topics_cannot_expire_the_offsets_of_all_groups() {
         ringlog(&["acl", "grant", "alice", "admin", "--topic", "*", &data], "");
     });
     let is_denied = |user, topic| {
-        let (address, login) =
-            (server.native().to_string(), Security::default().login(user, "sesame"));
-        let client = Client::connect_secured(
-            &address,
-            Options::default(),
-            login,
-            Backoff::default(),
-            &mut |_| {},
-        );
+        let client = Client::builder().login(user, "sesame").connect(&server.native().to_string());
         let altered = client.unwrap().alter_topic(topic, &[("retention.ms", Some("1"))]);
         altered.is_err_and(|error| error.to_string().contains("not authorized"))
     };

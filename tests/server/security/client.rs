@@ -8,11 +8,14 @@ use std::time::Duration;
 use rcgen::{CertificateParams, date_time_ymd};
 use ringlog::server::config::LoginFlag;
 use ringlog_client::blocking::Client;
-use ringlog_client::raw::{self as raw, Backoff, Options};
 use ringlog_client::{ClientBuilder, Error, ErrorKind, Fate, Security, Tls};
+use ringlog_wire::format::batch::Codec;
+use ringlog_wire::protocol::produce::ProduceRequest;
+use ringlog_wire::types::AckLevel;
 
 use super::Secured;
 use crate::support::certs::{Authority, Issued};
+use crate::support::fake::ends::batch_of;
 use crate::support::ports::free_address;
 use crate::support::process::{output_of, ringlog};
 
@@ -80,10 +83,9 @@ fn assert_refused<T>(result: Result<T, Error>, kind: ErrorKind, part: &str) {
 }
 
 #[test]
-fn all_three_apis_use_tls_and_the_login_on_every_shard() {
+fn both_apis_and_a_dedicated_connection_use_tls_and_the_login_on_every_shard() {
     let ca = Authority::new();
     let server = with_login(&ca, &[]);
-    let security = Security::default().tls(ca.tls()).login("root", PASSWORD);
     let client = login(&ca, "root").connect(&address(&server)).unwrap();
     client.create_topic("t", 2, &[]).unwrap();
     // Each value spans many TLS records, and more than one write.
@@ -94,16 +96,12 @@ fn all_three_apis_use_tls_and_the_login_on_every_shard() {
     }
     producer.flush().unwrap();
 
-    let (options, backoff) = (Options::default(), Backoff::default());
-    let mut low =
-        raw::Client::connect_secured(&address(&server), options, security, backoff, &mut |_| {})
-            .unwrap();
-    assert_ne!(low.partition("t", 0).unwrap().shard, low.partition("t", 1).unwrap().shard);
-    for partition in 0..2 {
-        let mut producer =
-            raw::Producer::new(&mut low, "t", partition, Default::default()).unwrap();
-        producer.send(None, Some(&value(6 + partition as usize)), &[], 0).unwrap();
-        producer.finish().unwrap();
+    let owners = [0, 1].map(|partition| client.partition("t", partition).unwrap());
+    assert_ne!(owners[0].shard, owners[1].shard);
+    for (key, owner) in (6..).zip(owners) {
+        let batches = &batch_of(&[str::from_utf8(&value(key)).unwrap()], Codec::None);
+        let request = ProduceRequest { handle: owner.handle, ack: AckLevel::Policy, batches };
+        client.open(owner.shard).unwrap().call(&request).unwrap();
     }
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();

@@ -16,7 +16,7 @@ use crate::support::wait::wait_until;
 /// Rolls an internal topic, and waits for a pass over it.
 fn compact(served: &Served, topic: &str) {
     let passes = || served.server.lines(&format!("{topic}-0 compacted")).len();
-    let (before, mut client) = (passes(), served.server.client());
+    let (before, client) = (passes(), served.server.client());
     client.roll(topic, 0).unwrap();
     client.alter_topic(topic, &[("min.cleanable.dirty.ratio", Some("0"))]).unwrap();
     wait_until("a pass ends", || passes() > before);
@@ -75,7 +75,7 @@ fn producers_are_served_after_the_batch_limit_of_the_transactions_topic_is_lower
 #[test]
 fn a_marker_has_the_timestamp_type_of_its_topic() {
     let served = Served::new(&[]);
-    let (mut producer, mut client) = (Transactor::new(&served, "p", New), served.server.client());
+    let (mut producer, client) = (Transactor::new(&served, "p", New), served.server.client());
     for name in ["CreateTime", "LogAppendTime"] {
         client.alter_topic("t", &[("message.timestamp.type", Some(name))]).unwrap();
         producer.write(&served, 0, "record");

@@ -1,9 +1,8 @@
-//! Helpers for tests against the fake server: a client for each transport, and a one-log server.
+//! Helpers for tests against the fake server: timeouts, batches, and a one-log server.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ringlog_client::raw::{Backoff, Client, Options, Transport};
 use ringlog_engine::format::batch::Codec;
 use ringlog_engine::format::builder::BatchBuilder;
 
@@ -13,22 +12,6 @@ use super::{Log, start_shards};
 pub const LONG: Duration = Duration::from_secs(30);
 /// Timeout of requests that must fail: a test waits for all of it.
 pub const SHORT: Duration = Duration::from_millis(40);
-
-pub fn transports() -> Vec<Transport> {
-    vec![Transport::Blocking, Transport::Uring]
-}
-
-pub fn options(transport: Transport) -> Options {
-    Options { transport, request_timeout: LONG, ..Options::default() }
-}
-
-pub fn quick() -> Backoff {
-    Backoff { first: Duration::from_millis(1), cap: Duration::from_millis(5), attempts_max: 20 }
-}
-
-pub fn client(address: &str, transport: Transport) -> Client {
-    Client::connect(address, options(transport), quick()).unwrap()
-}
 
 pub fn batch_of(values: &[&str], codec: Codec) -> Vec<u8> {
     let mut builder = BatchBuilder::new();

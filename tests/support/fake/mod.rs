@@ -24,6 +24,7 @@ use ringlog_wire::protocol::offsets::{
     FlushResponse, ListOffsetsRequest, ListOffsetsResponse, special,
 };
 use ringlog_wire::protocol::produce::{ProduceRequest, ProduceResponse};
+use ringlog_wire::protocol::topics::DescribeResponse;
 use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
 /// A connection that the fake server has accepted.
@@ -242,6 +243,14 @@ impl Log {
             Api::Flush => {
                 let durable = Offset::new(self.end(peer.shard)).unwrap();
                 peer.answer(header, &FlushResponse { durable });
+            }
+            Api::DescribeTopic => {
+                let (configs, partitions, notices) = Default::default();
+                let id = [self.generation as u8; 16];
+                peer.answer(
+                    header,
+                    &DescribeResponse { name: "t", id, configs, partitions, notices },
+                );
             }
             _ => return false,
         }

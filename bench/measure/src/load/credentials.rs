@@ -5,7 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use ringlog_client::files::pem::{certificates, private_key};
+use ringlog_client::internals::files::pem::{certificates, private_key};
 use ringlog_client::{Security, Tls};
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;

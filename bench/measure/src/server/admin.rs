@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use ringlog_client::raw::{Backoff, Client, Options};
+use ringlog_client::blocking::Client;
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::protocol::metadata::{MetadataRequest, MetadataResponse};
 use ringlog_wire::protocol::offsets::{ListOffsetsRequest, ListOffsetsResponse};
@@ -42,13 +42,10 @@ pub struct ServerIdentity {
 
 /// Asks the server to describe itself, and checks that each shard's address leads to that shard.
 pub fn identify(addr: ServerAddr) -> io::Result<ServerIdentity> {
-    let client_name = "ringlog-bench".to_owned();
-    let options = Options { client_name, request_timeout: REQUEST_TIMEOUT, ..Options::default() };
-    let once = Backoff { attempts_max: 1, ..Backoff::default() };
-    let mut client =
-        Client::connect_secured(&addr.name(), options, addr.library_security(), once, &mut |_| {})
-            .map_err(io::Error::other)?;
-    let info = client.info().clone();
+    let builder = Client::builder().name("ringlog-bench").request_timeout(REQUEST_TIMEOUT);
+    let client = builder.security(addr.library_security()).connect(&addr.name());
+    let client = client.map_err(io::Error::other)?;
+    let info = client.info();
     let shards = (0..=u16::MAX).take(info.shards.len()).map(|shard| {
         let connection = client.open(ShardId(shard)).map_err(io::Error::other)?;
         parse_address(connection.address()).map(|socket| addr.shard(socket))

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use clap::Args;
-use ringlog_client::files;
+use ringlog_client::internals::files;
 use serde::{Deserialize, Serialize};
 
 use super::program::run_ringlog;

@@ -90,7 +90,8 @@ impl ExperimentFile {
             let known = format!("tailing, fan-out, backlog, hotcold, shapes, {known}");
             format!("{name}: {error}; name a file or one of these: {known}")
         })?;
-        let text = ringlog_client::files::text(&bytes).map_err(|why| format!("{name}: {why}"))?;
+        let text = ringlog_client::internals::files::text(&bytes)
+            .map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
         Self::parse(&stem, &text)
     }

@@ -100,7 +100,7 @@ pub fn open(name: &str, flags: &WorkloadArgs, shards: u32) -> Result<LongRun, St
         if bytes.len() as u64 > FILE_BYTES_MAX {
             return Err("it has more than 1 MiB, so it is not a workload file".to_string());
         }
-        let text = ringlog_client::files::text(&bytes).map_err(|why| why.to_string())?;
+        let text = ringlog_client::internals::files::text(&bytes).map_err(|why| why.to_string())?;
         if text.trim().is_empty() {
             return Err("it is empty; docs/workloads.md lists the keys of a workload".into());
         }

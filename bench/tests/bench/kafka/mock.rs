@@ -10,7 +10,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
-use ringlog_client::raw::partition_for_key;
+use ringlog_client::internals::partition_for_key;
 use ringlog_engine::format::batch::{self, HEADER_LEN};
 use ringlog_engine::format::record;
 use ringlog_kafka::messages::*;

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use ringlog_client::raw::{Connection, Options};
+use ringlog_client::internals::Connection;
 use ringlog_client::{ErrorKind, Record, Start, blocking};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, RequestHead};
@@ -55,7 +55,7 @@ impl Group {
 
     fn ask<R: ApiRequest>(&self, version: i16, request: R) -> R::Response {
         let head = RequestHead { api: R::API, version, correlation: 0 };
-        let mut link = Connection::open(&self.server.to_string(), &Options::default()).unwrap();
+        let mut link = Connection::open(&self.server.to_string()).unwrap();
         link.call(&GroupsFrame(&head.request("test", &request.into()).bytes)).unwrap();
         head.read_response(link.body()).unwrap().try_into().ok().unwrap()
     }

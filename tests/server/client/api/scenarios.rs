@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
-use ringlog_client::raw::partition_for_key;
+use ringlog_client::internals::partition_for_key;
 use ringlog_client::{AckLevel, Codec, ErrorKind, Fate, Position, Record, Start};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::Message;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use ringlog_client::raw::partition_for_key;
+use ringlog_client::internals::partition_for_key;
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::PartitionProduceData;

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 use std::{io, slice};
 
-use ringlog_client::raw::partition_for_key;
+use ringlog_client::internals::partition_for_key;
 use ringlog_engine::format::batch::Codec;
 use ringlog_engine::io::sim::Prng;
 use ringlog_kafka::RecordsRange;

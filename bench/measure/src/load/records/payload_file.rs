@@ -89,7 +89,7 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
     let mut bytes = Vec::new();
     File::open(path).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut bytes)).map_err(why)?;
     // As for `ringlog produce`, text becomes UTF-8, and other bytes stay as they are.
-    let bytes = ringlog_client::files::text(&bytes).map_or(bytes, String::into_bytes);
+    let bytes = ringlog_client::internals::files::text(&bytes).map_or(bytes, String::into_bytes);
     let lines = bytes.strip_suffix(b"\n").unwrap_or(&bytes).split(|byte| *byte == b'\n');
     let lines = Vec::from_iter(lines.map(|line| line[..line.len().min(LINE_BYTES_MAX)].to_vec()));
     if lines.iter().all(Vec::is_empty) {

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use super::error::Error;
-use super::machine::{Answer, Ticket};
+use crate::core::error::Error;
+use crate::core::machine::{Answer, Ticket};
 use crate::net::blocking::{Blocking, BlockingNet, block_on};
 use crate::net::link::{Endpoint, Link};
-pub use crate::net::options::Options;
+use crate::net::options::Options;
 use crate::net::security::Security;
-pub use crate::net::server_info::ServerInfo;
+use crate::net::server_info::ServerInfo;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::{AckLevel, Handle};
 
-/// A pipelined connection to one shard, over a blocking socket. Unlike a [`Client`](super::Client),
-/// it neither routes nor reconnects.
+/// A pipelined connection to one shard, over a blocking socket. Unlike a client, it neither
+/// routes nor reconnects.
 pub struct Connection {
-    pub(super) link: Link<Blocking>,
+    link: Link<Blocking>,
     broken: bool,
 }
 
@@ -24,43 +24,12 @@ impl Connection {
         Connection { link, broken: false }
     }
 
-    /// Connects, performs the hello handshake, and applies the server's limits.
-    pub fn open(address: &str, options: &Options) -> Result<Connection, Error> {
-        Connection::open_telling(address, options, &mut |_| {})
-    }
-
-    /// Like [`Self::open`], and calls `tell` with a warning if hello is unanswered after 3 s.
-    pub fn open_telling(
-        address: &str,
-        options: &Options,
-        tell: &mut dyn FnMut(&str),
-    ) -> Result<Connection, Error> {
-        Connection::dial(address, options, &Security::default(), tell)
-    }
-
-    /// Like [`Self::open`], with a login or TLS.
-    pub fn open_secured(
-        address: &str,
-        options: &Options,
-        security: &Security,
-    ) -> Result<Connection, Error> {
-        Connection::dial(address, options, security, &mut |_| {})
-    }
-
-    fn dial(
-        address: &str,
-        options: &Options,
-        security: &Security,
-        tell: &mut dyn FnMut(&str),
-    ) -> Result<Connection, Error> {
-        let endpoint = Endpoint {
-            address,
-            bootstrap: address,
-            options,
-            security,
-            hello_timeout: options.request_timeout,
-        };
-        block_on(Link::open(&BlockingNet, endpoint, tell)).map(Connection::new)
+    /// Connects without a login or TLS, and applies the server's limits.
+    pub fn open(address: &str) -> Result<Connection, Error> {
+        let (options, security) = (&Options::default(), &Security::default());
+        let hello_timeout = options.request_timeout;
+        let endpoint = Endpoint { address, bootstrap: address, options, security, hello_timeout };
+        block_on(Link::open(&BlockingNet, endpoint, |_| {})).map(Connection::new)
     }
 
     pub fn info(&self) -> &ServerInfo {
@@ -119,11 +88,6 @@ impl Connection {
         self.guarded(|link| link.receive(timeout))
     }
 
-    /// Takes the next response from the input buffer, without reading from the socket.
-    pub fn buffered(&mut self) -> Result<Option<Answer>, Error> {
-        self.link.buffered().inspect_err(|_| self.broken = true)
-    }
-
     /// Sends a request and waits for the response, which [`Self::response`] then decodes.
     ///
     /// Fails with [`Error::Full`] while pipelined requests are in flight, because their responses
@@ -142,11 +106,6 @@ impl Connection {
             return Err(Error::Full { in_flight: awaited, max: 0 });
         }
         self.guarded(|link| block_on(link.call(&BlockingNet, request, timeout)))
-    }
-
-    /// Abandons a request: its response will be skipped.
-    pub fn abandon(&mut self, ticket: Ticket) {
-        self.link.abandon(ticket);
     }
 
     /// Turns an error response into [`Error::Server`].
