@@ -78,17 +78,12 @@ fn latencies(stats: &Stats) -> Result<Vec<LatencySummary>, Failure> {
 }
 
 /// Ratios of two counters: the label, the numerator, the denominator.
-const DERIVED: [(&str, &str, &str); 9] = [
+const DERIVED: [(&str, &str, &str); 5] = [
     ("batches a write", "batches", "writes"),
     ("waiters a flush", "flush_waiters", "flushes"),
     ("partitions a journal commit", "journal_entries", "journal_commits"),
     ("enters a request", "io_enters", "requests"),
     ("sleeps a request", "sleeps", "requests"),
-    // Only servers up to 0.5.0 have these trials.
-    ("fetch by send, MB a second of its thread", "trial_bytes_send", "trial_us_send"),
-    ("fetch by send-zc, MB a second of its thread", "trial_bytes_send_zc", "trial_us_send_zc"),
-    ("fetch by sendfile, MB a second of its thread", "trial_bytes_sendfile", "trial_us_sendfile"),
-    ("fetch by splice, MB a second of its thread", "trial_bytes_splice", "trial_us_splice"),
 ];
 
 fn counter(stats: &Stats, name: &str) -> Option<u64> {

@@ -75,14 +75,8 @@ impl PartitionReader {
     }
 
     /// Validates the partition's part of a response. Returns true if its records can be decoded.
-    /// Only the first part of a response is guaranteed a whole batch. `server` is the server's name
-    /// and feature set.
-    pub(super) fn accept(
-        &mut self,
-        part: &PartData<'_>,
-        is_first: bool,
-        server: (&str, u64),
-    ) -> Result<bool, Cause> {
+    /// Only the first part of a response is guaranteed a whole batch.
+    pub(super) fn accept(&mut self, part: &PartData<'_>, is_first: bool) -> Result<bool, Cause> {
         if part.head.error != 0 {
             self.skipped.push(self.cursor.refused(part)?);
             return Ok(false);
@@ -91,7 +85,7 @@ impl PartitionReader {
         if is_first {
             self.cursor.check_progress(part)?;
         }
-        self.cursor.can_deliver(part, server)
+        self.cursor.can_deliver(part)
     }
 
     /// Decodes batches up to and including the first compressed one. Returns the rest.

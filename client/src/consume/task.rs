@@ -18,7 +18,7 @@ use crate::core::batches::Decoder;
 use crate::core::error::{Error as Cause, ServerError};
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::machine::Answer;
-use crate::core::reading::{CursorOptions, LogCursor, can_list};
+use crate::core::reading::{CursorOptions, LogCursor};
 use crate::error::{About, Error, Fate};
 use crate::net::link::Link;
 use crate::net::reconnect::{ReconnectState, is_retriable};
@@ -292,7 +292,7 @@ impl<N: Net> FetchTask<N> {
             let (_, handle) = reader.owner.filter(|(owner, _)| *owner == shard)?;
             Some((index, AbortedRequest { handle, from: reader.cursor.missing_from()? }))
         });
-        if let Some((index, request)) = missing.filter(|_| can_list(link.info().features)) {
+        if let Some((index, request)) = missing {
             link.queue(&request)?;
             asked.push((index, None));
         }
@@ -353,11 +353,10 @@ impl<N: Net> FetchTask<N> {
         mut take: impl FnMut(usize, usize, &PartData<'_>),
     ) -> Result<(), Cause> {
         let Source { link, asked } = &mut self.sources[at];
-        let server = (link.info().server.as_str(), link.info().features);
         let response: FetchResponse<'_> = link.response()?;
         // The first part may be empty during its download, if another one has records or an error.
         let has_content = |part: &PartData<'_>| part.head.error != 0 || !part.bytes.is_empty();
-        let may_be_deferred = server.1 & REMOTE_READS != 0
+        let may_be_deferred = link.info().features & REMOTE_READS != 0
             && response.parts.iter().position(has_content).is_some_and(|number| number > 0);
         let mut moved = None;
         for (number, ((index, from), part)) in asked.drain(..).zip(&response.parts).enumerate() {
@@ -370,7 +369,7 @@ impl<N: Net> FetchTask<N> {
                 self.last_rank += 1;
                 reader.rank = self.last_rank;
             }
-            match reader.accept(part, number == 0 && !may_be_deferred, server) {
+            match reader.accept(part, number == 0 && !may_be_deferred) {
                 Ok(true) => take(number, index, part),
                 Ok(false) => {}
                 Err(cause) if cause.asks_to_reconnect() => moved = Some(cause),

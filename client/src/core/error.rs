@@ -45,11 +45,6 @@ pub enum Error {
     Cut { topic: String, partition: u32, offset: i64, last_epoch: i32, end: i64, epoch: i32 },
     #[error("offset {offset} is outside the log, which holds {start} up to {end}")]
     OutOfRange { offset: i64, start: i64, end: i64 },
-    #[error(
-        "{server:?} gives out no producer ids. Produce without idempotence (--no-idempotence); \
-         unacked batches are then not sent again after a lost connection"
-    )]
-    NoProducerIds { server: String },
     #[error("compressing a batch: {0}")]
     Codec(io::Error),
 }

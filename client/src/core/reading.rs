@@ -13,7 +13,6 @@ use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedResponse;
 use ringlog_wire::protocol::error::Detail;
 use ringlog_wire::protocol::fetch::{Isolation, PartData};
-use ringlog_wire::protocol::hello::features::ABORTED_TRANSACTIONS;
 use ringlog_wire::types::Offset;
 
 /// Maximum consecutive empty responses while the log has more records.
@@ -100,18 +99,13 @@ impl LogCursor {
     }
 
     /// True if the fetched records can be delivered. Otherwise the aborted transactions must be
-    /// listed (see [`Self::missing_from`]) and the records refetched. `server` is the name and
-    /// feature set from Hello.
-    pub(crate) fn can_deliver(
-        &mut self,
-        part: &PartData<'_>,
-        server: (&str, u64),
-    ) -> Result<bool, Error> {
+    /// listed (see [`Self::missing_from`]) and the records refetched.
+    pub(crate) fn can_deliver(&mut self, part: &PartData<'_>) -> Result<bool, Error> {
         if self.rules.isolation == Isolation::ReadUncommitted {
             return Ok(true);
         }
         if !self.transactions.covers(part.bytes, part.head.high_watermark) {
-            return if can_list(server.1) { Ok(false) } else { Err(cannot_tell(server.0)) };
+            return Ok(false);
         }
         match self.transactions.follow(part.bytes, self.position) {
             Some(late) if !self.rules.skip_damage => {
@@ -203,21 +197,6 @@ impl LogCursor {
             what: what.to_owned(),
         }
     }
-}
-
-/// True if a server with these features lists aborted transactions.
-pub(crate) fn can_list(features: u64) -> bool {
-    features & ABORTED_TRANSACTIONS != 0
-}
-
-/// The error for a server that is too old to list aborted transactions.
-fn cannot_tell(server: &str) -> Error {
-    let message = format!(
-        "{server} cannot tell which of these records were aborted; update the server, or read \
-         uncommitted records, too"
-    );
-    let number = ErrorCode::UnsupportedVersion.code();
-    Error::Server(ServerError { api: Api::Aborted, number, message, detail: Detail::None })
 }
 
 fn late_abort_message(late: &Unlisted) -> String {

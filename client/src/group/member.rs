@@ -6,8 +6,6 @@ use std::sync::mpsc::{Sender, channel};
 use std::task::Waker;
 use std::time::Duration;
 
-use ringlog_wire::protocol::hello::features;
-
 use super::coordinator::{CoordinatorLink, Retries};
 pub use super::membership::GroupAssignment;
 use super::membership::{GroupSubscription, MemberRequest, Membership, SharedState};
@@ -44,11 +42,6 @@ impl GroupMember {
         group: &str,
         on_drop: OnDrop,
     ) -> Result<GroupMember> {
-        if session.info().features & features::GROUPS == 0 {
-            let address = session.address();
-            let text = format!("the server at {address} is too old for groups: upgrade it");
-            return Err(Error::new(ErrorKind::Refused, None, text));
-        }
         let failed = |cause| Error::because(cause, Fate::NotAppended, About::Topic(topic));
         let found = session.topic(topic).await.map_err(failed)?;
         let topic_id = found.ok_or_else(|| no_topic(topic))?.id;

@@ -32,7 +32,7 @@ pub(crate) struct ServerId {
 }
 
 impl ServerId {
-    /// A request whose response has the identity, in every server version.
+    /// A request whose response has the identity.
     pub(crate) fn request() -> MetadataRequest<'static> {
         MetadataRequest::Names(Vec::new())
     }

@@ -15,7 +15,6 @@ use ringlog_kafka::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic
 use ringlog_kafka::{ApiKey, RequestHead};
 use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::groups::GroupsFrame;
-use ringlog_wire::protocol::hello::features;
 use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 use ringlog_wire::protocol::transactions::EndTransactionRequest;
 
@@ -42,13 +41,9 @@ impl TransactionClient {
         config: &ProducerConfig,
         shared: Arc<SharedTransaction>,
     ) -> Result<TransactionClient> {
-        let refused = |text| Err(Error::new(ErrorKind::Refused, None, text));
         if !config.is_idempotent || config.bulk.is_some() {
-            return refused("a producer with a transactional id needs idempotence".to_owned());
-        }
-        if session.info().features & features::TRANSACTIONS == 0 {
-            let server = &session.info().server;
-            return refused(format!("{server:?} has no transactions: upgrade the server"));
+            let text = "a producer with a transactional id needs idempotence";
+            return Err(Error::new(ErrorKind::Refused, None, text.to_owned()));
         }
         let timeout_ms = config.transaction_timeout.as_millis().try_into().unwrap_or(u32::MAX);
         let request = InitProducerRequest { transactional_id: Some(id), timeout_ms, ..new_id() };

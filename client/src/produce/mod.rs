@@ -27,7 +27,6 @@ use buffer::Accumulator;
 use config::ProducerConfig;
 use coordinator::TransactionClient;
 use ringlog_wire::format::batch::HEADER_LEN;
-use ringlog_wire::protocol::hello::features;
 use ringlog_wire::types::AckLevel;
 use task::{SendTask, request_bytes_max};
 use transaction::SharedTransaction;
@@ -55,9 +54,6 @@ pub async fn open<N: Net>(
     };
     let mut identity = None;
     if config.is_idempotent && config.transactional_id.is_none() {
-        if session.info().features & features::IDEMPOTENCE == 0 {
-            return Err(failed(Cause::NoProducerIds { server: session.info().server.clone() }));
-        }
         let response = session.query(&new_id()).await.and_then(|link| link.response());
         identity = Some(ProducerIdentity::new(response.map_err(failed)?));
     }

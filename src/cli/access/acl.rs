@@ -126,12 +126,6 @@ pub(super) fn count_allowing(admin: &mut AccessAdmin, user: &str) -> Result<usiz
     Ok(acls.iter().filter(|acl| acl.permission_type == Permission::Allow as i8).count())
 }
 
-/// Deletes the ACLs that allow the user something.
-pub(super) fn revoke_everything(admin: &mut AccessAdmin, user: &str) -> Result<(), Failure> {
-    let filter = DeleteAclsFilter { permission_type: Permission::Allow as i8, ..any(Some(user)) };
-    delete(admin, vec![filter]).map(drop)
-}
-
 /// The number of ACLs that name the user.
 pub(super) fn count(admin: &mut AccessAdmin, user: &str) -> Result<usize, Failure> {
     Ok(describe(admin, Some(user))?.len())

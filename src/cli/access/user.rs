@@ -152,37 +152,11 @@ fn read_password() -> Result<String, Failure> {
 /// The server removes the user and its ACLs in one step. A second request could be lost, and an
 /// administrator that removes itself could not send one.
 fn remove(admin: &mut AccessAdmin, name: &str) -> Result<(), Failure> {
-    let stored = credentials(admin, name)?.ok_or_else(|| unknown(name))?;
+    credentials(admin, name)?.ok_or_else(|| unknown(name))?;
     let revoked = acl::count_allowing(admin, name)?;
-    let results = admin.ask(deletions(name, [WHOLE_USER_CODE]))?.results;
-    match results.first() {
-        Some(one) if one.error_code == Code::UNSUPPORTED_SASL_MECHANISM => {
-            remove_in_two_steps(admin, name, &stored)?;
-        }
-        _ => check_results(&results)?,
-    }
+    let deletions = vec![ScramCredentialDeletion { name: name.into(), mechanism: WHOLE_USER_CODE }];
+    alter(admin, AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() })?;
     print_line(&format!("removed the user {name:?}; ACLs removed: {revoked}"))
-}
-
-/// Removes a user from a server of version 0.3.0. The ACLs go first, so that an interruption leaves
-/// a user without rights, and not rights without a user.
-fn remove_in_two_steps(
-    admin: &mut AccessAdmin,
-    name: &str,
-    stored: &[CredentialInfo],
-) -> Result<(), Failure> {
-    acl::revoke_everything(admin, name)?;
-    alter(admin, deletions(name, stored.iter().map(|info| info.mechanism))).map_err(
-        |Failure(why)| {
-            Failure(format!("the ACLs of {name:?} are removed, but the user is not: {why}"))
-        },
-    )
-}
-
-fn deletions(name: &str, codes: impl IntoIterator<Item = i8>) -> AlterUserScramCredentialsRequest {
-    let deletion = |mechanism| ScramCredentialDeletion { name: name.to_owned(), mechanism };
-    let deletions = codes.into_iter().map(deletion).collect();
-    AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() }
 }
 
 fn list(admin: &mut AccessAdmin, as_json: bool) -> Result<(), Failure> {
@@ -223,10 +197,7 @@ fn alter(
     admin: &mut AccessAdmin,
     request: AlterUserScramCredentialsRequest,
 ) -> Result<(), Failure> {
-    check_results(&admin.ask(request)?.results)
-}
-
-fn check_results(results: &[AlterUserScramCredentialsResult]) -> Result<(), Failure> {
+    let results = admin.ask(request)?.results;
     results.iter().try_for_each(|one| check(one.error_code, one.error_message.as_deref()))
 }
 

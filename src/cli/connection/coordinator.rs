@@ -14,7 +14,6 @@ use crate::cli::output::eprint_line;
 use crate::cli::{Failure, interrupt};
 use crate::protocol::api::Request;
 use crate::protocol::groups::GroupsFrame;
-use crate::protocol::hello::features;
 use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta};
 
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
@@ -34,12 +33,6 @@ pub struct CoordinatorClient {
 impl CoordinatorClient {
     pub fn connect(server: &ServerArgs) -> Result<CoordinatorClient, Failure> {
         let client = server.connect()?;
-        if client.info().features & features::GROUPS == 0 {
-            let address = &server.address;
-            return Err(Failure(format!(
-                "the server at {address} is too old for groups: upgrade it"
-            )));
-        }
         Ok(CoordinatorClient {
             connection: client.open(client.info().shard)?,
             patience: server.patience(client.info().features),
@@ -51,13 +44,6 @@ impl CoordinatorClient {
     /// The client, for requests that are not the coordinator's.
     pub fn client(&self) -> &Client {
         &self.client
-    }
-
-    pub fn require_transactions(&self) -> Result<(), Failure> {
-        if self.client.info().features & features::TRANSACTIONS == 0 {
-            return Err(Failure("the server is too old for transactions: upgrade it".into()));
-        }
-        Ok(())
     }
 
     fn call<'a>(&mut self, request: &impl Request<'a>) -> Result<(), Cause> {

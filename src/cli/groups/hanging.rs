@@ -8,7 +8,6 @@ use ringlog_kafka::{ApiKey, RequestHead, Response};
 
 use crate::cli::Failure;
 use crate::cli::connection::failed;
-use crate::errors::ErrorCode;
 use crate::protocol::groups::GroupsFrame;
 use crate::types::ShardId;
 
@@ -41,26 +40,21 @@ pub(super) fn open_in_partitions(
             for chunk in partitions.chunks(PARTITIONS_PER_REQUEST) {
                 let asked =
                     ProducersRequestTopic { name: name.clone(), partition_indexes: chunk.into() };
-                let Some(found) = open_in(client, ShardId(shard), asked)? else { return Ok(open) };
-                open.extend(found);
+                open.extend(open_in(client, ShardId(shard), asked)?);
             }
         }
     }
     Ok(open)
 }
 
-/// Returns `None` if the server is too old for the question.
 fn open_in(
     client: &Client,
     shard: ShardId,
     asked: ProducersRequestTopic,
-) -> Result<Option<Vec<PartitionTransaction>>, Failure> {
+) -> Result<Vec<PartitionTransaction>, Failure> {
     let topic = asked.name.clone();
     let request = HEAD.request("ringlog", &DescribeProducersRequest { topics: vec![asked] }.into());
-    let body = match client.call(shard, &GroupsFrame(&request.bytes)) {
-        Err(error) if error.server_code() == Some(ErrorCode::InvalidRequest) => return Ok(None),
-        answered => answered.map_err(failed)?,
-    };
+    let body = client.call(shard, &GroupsFrame(&request.bytes)).map_err(failed)?;
     let Response::DescribeProducers(response) = HEAD.read_response(&body)? else {
         unreachable!("it was read as this API's");
     };
@@ -76,5 +70,5 @@ fn open_in(
             producer_epoch: one.producer_epoch as i16,
         }));
     }
-    Ok(Some(open))
+    Ok(open)
 }

@@ -88,7 +88,6 @@ impl TransactionJson {
 }
 
 pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(), Failure> {
-    coordinator.require_transactions()?;
     // A transaction hangs only if it was open both before and after the coordinator's answer.
     let mut hanging = open_in_partitions(coordinator.client())?;
     let open = known(coordinator)?;

@@ -12,11 +12,11 @@ const IDLE_BUSY_MAX: f64 = 0.5;
 const SLOW_SAMPLE: Duration = Duration::from_secs(2);
 
 /// Returns the advice for the busiest shard, if it is saturated. `partitions` has the busiest
-/// first. `spare_cores` is `None` for a server that is too old to tell.
+/// first.
 pub fn for_saturation(
     shards: &[ShardMetrics],
     partitions: &[PartitionMetrics],
-    spare_cores: Option<u64>,
+    spare_cores: u64,
 ) -> Option<String> {
     let ShardMetrics { shard, flow, .. } =
         shards.iter().max_by(|a, b| a.flow.busy.total_cmp(&b.flow.busy))?;
@@ -29,7 +29,7 @@ pub fn for_saturation(
     let idlest = shards.iter().min_by(|a, b| a.flow.busy.total_cmp(&b.flow.busy));
     let idle = idlest.filter(|one| one.flow.busy < IDLE_BUSY_MAX);
     let movable = busiest.filter(|one| one.bytes_per_second() > 0.0);
-    let remedy = match (hot, spare_cores?) {
+    let remedy = match (hot, spare_cores) {
         (Some(PartitionMetrics { topic, partition, .. }), _) => {
             format!("{topic}-{partition} alone causes that: spread its load over more partitions")
         }
@@ -58,10 +58,10 @@ mod tests {
     use super::super::metrics::IntervalRates;
     use super::*;
 
-    fn advice(busy: [f64; 2], hottest_bytes: f64, spare_cores: Option<u64>) -> Option<String> {
+    fn advice(busy: [f64; 2], hottest_bytes: f64, spare_cores: u64) -> Option<String> {
         let shards = [(0, busy[0]), (1, busy[1])].map(|(shard, busy)| {
             let flow = IntervalRates { busy, bytes_in_per_second: 100.0, ..Default::default() };
-            ShardMetrics { shard, flow, partitions: Some(5), latencies: Vec::new() }
+            ShardMetrics { shard, flow, partitions: 5, latencies: Vec::new() }
         });
         let partitions = [(0, 100.0), (1, hottest_bytes)].map(|(shard, bytes)| PartitionMetrics {
             topic: "t".to_owned(),
@@ -84,15 +84,14 @@ mod tests {
 
     #[test]
     fn more_shards_are_advised_only_where_they_would_help() {
-        assert_eq!(advice([0.1, 0.85], 20.0, Some(6)), None);
-        assert_eq!(advice([0.1, 0.95], 20.0, None), None);
+        assert_eq!(advice([0.1, 0.85], 20.0, 6), None);
         for (other_busy, hottest_bytes, spare_cores, remedy) in [
             (0.1, 20.0, 6, "shard 1 is saturated; run `ringlog topic move t -p 1 --shard 0`"),
             (0.7, 20.0, 6, "raise --shards: the machine has cores for 6 more"),
             (0.7, 20.0, 0, "no core is left"),
             (0.1, 90.0, 6, "t-1 alone causes that"),
         ] {
-            let advice = advice([other_busy, 0.95], hottest_bytes, Some(spare_cores)).unwrap();
+            let advice = advice([other_busy, 0.95], hottest_bytes, spare_cores).unwrap();
             assert!(advice.contains(remedy), "{advice}");
         }
     }

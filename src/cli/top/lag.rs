@@ -7,7 +7,6 @@ use ringlog_client::blocking::Client;
 use ringlog_client::internals::{Cause, Connection};
 use serde::Serialize;
 
-use crate::errors::ErrorCode;
 use crate::protocol::stats::{LagRequest, LagResponse};
 
 /// The number of lags that are requested, the largest ones.
@@ -41,14 +40,9 @@ pub struct LagReader {
 
 impl LagReader {
     pub fn read(&mut self, client: &Client) -> ConsumerLag {
-        self.request(client).unwrap_or_else(|error| {
-            let why = match &error {
-                Cause::Server(refusal) if refusal.code() == Some(ErrorCode::InvalidRequest) => {
-                    "the server is too old to report it".to_owned()
-                }
-                _ => error.to_string(),
-            };
-            ConsumerLag { error: Some(why), ..ConsumerLag::default() }
+        self.request(client).unwrap_or_else(|error| ConsumerLag {
+            error: Some(error.to_string()),
+            ..ConsumerLag::default()
         })
     }
 

@@ -59,8 +59,8 @@ pub struct ShardMetrics {
     pub shard: usize,
     #[serde(flatten)]
     pub flow: IntervalRates,
-    /// The number of its open partitions; `None` if the server is too old to tell.
-    pub partitions: Option<u64>,
+    /// The number of its open partitions.
+    pub partitions: u64,
     pub latencies: Vec<LatencySummary>,
 }
 
@@ -95,7 +95,7 @@ impl IntervalMetrics {
             total.add(&flow);
             let stages: Vec<_> = timed_between(known, shard).collect();
             let latencies = stages.iter().map(latency).collect();
-            let partitions = shard.find("partitions_open");
+            let partitions = shard.counter("partitions_open");
             shards.push(ShardMetrics { shard: at, flow, partitions, latencies });
             if merged.is_empty() {
                 merged = stages;

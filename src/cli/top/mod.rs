@@ -107,7 +107,7 @@ impl Sampler {
         self.next_at = began + self.every;
         let now = Sample::take(&self.client, self.partitions)?;
         let mut metrics = IntervalMetrics::between(&self.last, &now);
-        let spare_cores = now.shards.first().and_then(|shard| shard.find("spare_cores"));
+        let spare_cores = now.shards.first().map_or(0, |shard| shard.counter("spare_cores"));
         let took = std::mem::replace(&mut self.last_took, began.elapsed()).max(self.last_took);
         metrics.advice = advice::for_saturation(&metrics.shards, &metrics.partitions, spare_cores)
             .or_else(|| advice::for_slow_sample(took));

@@ -54,10 +54,6 @@ impl ShardSample {
 
     /// The value of a counter; 0 if the server does not have it.
     pub fn counter(&self, name: &str) -> u64 {
-        self.find(name).unwrap_or(0)
-    }
-
-    pub fn find(&self, name: &str) -> Option<u64> {
-        self.counters.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
+        self.counters.iter().find(|(known, _)| known == name).map_or(0, |(_, value)| *value)
     }
 }

@@ -102,13 +102,7 @@ fn call(client: &Client, frame: &[u8], shards: &[u16]) -> Result<Vec<u8>, Failur
     if let Some(shard) = shards.iter().find(|shard| usize::from(**shard) >= count) {
         return Err(Failure(format!("there is no shard {shard}: give a number below {count}")));
     }
-    match call_creating(client, &GroupsFrame(frame), shards.len() as u32) {
-        Ok(connection) => Ok(connection.body().to_vec()),
-        Err(error) if error.server_code() == Some(ErrorCode::InvalidRequest) => {
-            Err(Failure(format!("choosing shards needs a server of 0.6.0 or later ({error})")))
-        }
-        Err(error) => Err(error.into()),
-    }
+    Ok(call_creating(client, &GroupsFrame(frame), shards.len() as u32)?.body().to_vec())
 }
 
 fn check(subject: &str, code: Code, why: Option<String>) -> Result<(), Failure> {

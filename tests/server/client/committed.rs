@@ -4,12 +4,8 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use crate::support::fake;
-use crate::support::fake::Log;
-use crate::support::fake::ends::log_server;
 use crate::support::golden::{copy_dir, golden};
 use crate::support::one_shard::{client, serve};
 use crate::support::written;
@@ -247,25 +243,6 @@ fn readers_of_committed_records_end_before_an_open_transaction() {
     assert_eq!(follower.recv().unwrap().unwrap().offset, 4);
     assert_eq!(follower.recv_within(Duration::from_millis(50)).unwrap(), None);
     server.stop().unwrap();
-}
-
-/// An older server cannot list aborted transactions. `read_committed` consumers get an error for
-/// transactional batches, and all other records as usual.
-#[test]
-fn an_old_server_gives_readers_of_committed_records_nothing_doubtful() {
-    let mut log = Log::default();
-    log.append(0, &fake::ends::batch_of(&["plain"], ringlog_engine::format::batch::Codec::None));
-    let log = Arc::new(Mutex::new(log));
-    let address = log_server(&log, 1).remove(0);
-    let client = Client::connect(&address).unwrap();
-    assert_eq!(all(reader(&client, "t", Isolation::ReadCommitted)).len(), 1);
-
-    log.lock().unwrap().bytes.insert(0, written::log_with_transactions());
-    let mut consumer = reader(&client, "t", Isolation::ReadCommitted).open().unwrap();
-    for _ in 0..2 {
-        let error = consumer.recv().unwrap_err();
-        assert_eq!(error.server_code(), Some(ErrorCode::UnsupportedVersion), "{error}");
-    }
 }
 
 #[test]

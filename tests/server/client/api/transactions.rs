@@ -3,12 +3,11 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ringlog_client::{AckLevel, ErrorKind, Fate, Record};
 use ringlog_wire::protocol::api::Api;
-use ringlog_wire::protocol::topics::DescribeResponse;
 
 use super::*;
 use crate::client::api::{committed, serve, server, topic};
@@ -279,23 +278,9 @@ fn mistakes_about_transactions_are_named_at_once() {
         for result in [commit_transaction(&mut plain).await, abort(&mut plain).await] {
             assert!(result.unwrap_err().to_string().contains("`transactional_id`"));
         }
-        let log = Mutex::new(fake::Log::default());
-        let old_server = fake::start(move |_, mut peer| {
-            while let Some((header, body)) = peer.next_after_hello() {
-                if !log.lock().unwrap().serve(&mut peer, &header, &body) {
-                    assert_eq!(header.api, Api::DescribeTopic.to_wire());
-                    let (configs, partitions, notices) = Default::default();
-                    let (name, id) = ("t", [0; 16]);
-                    let topic = DescribeResponse { name, id, configs, partitions, notices };
-                    peer.answer(&header, &topic);
-                }
-            }
-        });
-        let old = connect(Client::builder(), &old_server).await.unwrap();
         for (builder, advice) in [
             (client.producer(&topic).idempotence(false), "needs idempotence"),
             (client.producer(&topic).transaction_timeout(Duration::MAX), "timeout"),
-            (old.producer("t"), "has no transactions"),
         ] {
             let error = produce(builder.transactional_id(&topic)).await.err().unwrap();
             assert_eq!(error.kind(), ErrorKind::Refused, "{error}");
