@@ -249,7 +249,7 @@ impl std::error::Error for Error {}
 
 fn kind_of(cause: &Cause) -> ErrorKind {
     match cause {
-        _ if cause.is_wrong_server() => ErrorKind::WrongServer,
+        Cause::WrongServer { .. } => ErrorKind::WrongServer,
         _ if cause.is_authentication_failure() => ErrorKind::Authentication,
         Cause::Io { action: "connecting", .. } => ErrorKind::Connect,
         Cause::Io { .. } | Cause::Closed { .. } | Cause::Protocol { .. } => ErrorKind::Disconnected,

@@ -13,6 +13,9 @@ use ringlog_wire::protocol::{Api, WireError};
 pub enum Error {
     #[error("{address}: {action}: {source}")]
     Io { address: String, action: &'static str, source: io::Error },
+    /// A connection reached the wrong server or shard.
+    #[error("{address}: connecting: {what}")]
+    WrongServer { address: String, what: String },
     /// The server closed the connection, or an earlier error broke it. Open a new one.
     #[error("{address}: the connection is closed ({unanswered} requests unanswered)")]
     Closed { address: String, unanswered: usize },
@@ -57,7 +60,6 @@ impl Error {
     /// True if the connection is lost and must be replaced.
     pub fn is_disconnect(&self) -> bool {
         matches!(self, Error::Io { .. } | Error::Closed { .. } | Error::Protocol { .. })
-            && !self.is_wrong_server()
             && !self.is_authentication_failure()
     }
 
@@ -67,11 +69,6 @@ impl Error {
             Error::Io { source, .. } => AuthenticationFailure::is_cause_of(source),
             _ => self.server_code() == Some(ErrorCode::SaslAuthenticationFailed),
         }
-    }
-
-    /// True if a connection reached the wrong server or shard.
-    pub(crate) fn is_wrong_server(&self) -> bool {
-        matches!(self, Error::Io { source, .. } if WrongServer::is_cause_of(source))
     }
 
     /// True if the metadata is stale: the partition has a new owner or handle. Refresh it, then
@@ -98,24 +95,8 @@ impl Error {
     }
 }
 
-/// A connection reached the wrong server or shard. This is wrapped in [`Error::Io`], because a new
-/// variant would break exhaustive matches.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct WrongServer(pub(crate) String);
-
-impl WrongServer {
-    pub(crate) fn at(self, address: &str) -> Error {
-        Error::io(address, "connecting", io::Error::other(self))
-    }
-
-    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
-        error.get_ref().is_some_and(|inner| inner.is::<WrongServer>())
-    }
-}
-
-/// The TLS handshake failed, or the login cannot be sent. Like [`WrongServer`], this is wrapped in
-/// [`Error::Io`].
+/// The TLS handshake failed, or the login cannot be sent. A stream can return only an
+/// `io::Error`, so this is wrapped in [`Error::Io`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct AuthenticationFailure(pub(crate) String);

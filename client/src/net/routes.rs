@@ -8,7 +8,7 @@ use std::fmt;
 use std::io;
 
 use super::server_info::ServerInfo;
-use crate::core::error::{Error, ServerError, WrongServer};
+use crate::core::error::{Error, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::error::Detail;
@@ -82,12 +82,12 @@ impl Routes {
     /// restarted or advertises other addresses, so that a failed connection is worth retrying.
     pub(crate) fn update(&mut self, info: &ServerInfo, id: &ServerId) -> Result<bool, Error> {
         if *id != self.id {
-            let text = format!(
+            let what = format!(
                 "another server answers here now ({id}, before {}). Check where the address leads, \
                  and the server's data directory. To use the new server, start the client again",
                 self.id
             );
-            return Err(WrongServer(text).at(self.bootstrap()));
+            return Err(Error::WrongServer { address: self.bootstrap().to_owned(), what });
         }
         let has_changed = run_id(info) != run_id(&self.info) || info.shards != self.info.shards;
         self.info = info.clone();
@@ -123,8 +123,8 @@ impl Routes {
         } else {
             return Ok(());
         };
-        let text = format!("{}, but {found}. {FORWARDING_ADVICE}", self.origin(shard));
-        Err(WrongServer(text).at(self.address_of(shard)?))
+        let what = format!("{}, but {found}. {FORWARDING_ADVICE}", self.origin(shard));
+        Err(Error::WrongServer { address: self.address_of(shard)?.to_owned(), what })
     }
 
     /// Adds advice to the error of a shard that is unreachable while the bootstrap address works.
