@@ -644,7 +644,7 @@ fn foreign_protocols_are_named() {
 #[test]
 fn admission() {
     let header = |api, version, flags| RequestHeader { api, version, flags, correlation: 9 };
-    for &api in Api::EVERY {
+    for &api in Api::ALL {
         let wire = api.to_wire();
         assert_eq!(Api::from_wire(wire), Some(api));
         assert_eq!(header(wire, 0, 0).admit(10), Ok(api));
@@ -672,8 +672,6 @@ fn admission() {
     assert_eq!(control.admit(over).unwrap_err().code, ErrorCode::InvalidRequest);
     let produce = RequestHeader { api: 6, version: 0, flags: 0, correlation: 0 };
     assert_eq!(produce.admit(over), Ok(Api::Produce));
-    assert_eq!(Api::Produce.request_bytes_max(1 << 26), 1 << 26);
-    assert_eq!(Api::Fetch.request_bytes_max(1 << 26), CONTROL_BYTES_MAX);
 }
 
 #[test]

@@ -472,7 +472,7 @@ fn the_ack_table_is_complete() {
 /// page names.
 #[test]
 fn headings_and_places() {
-    for &api in Api::EVERY {
+    for &api in Api::ALL {
         let number = api.to_wire();
         let control = format!("\n### {number} {}\n", api.name());
         let hot = format!(". {}{} ({number})\n", api.name()[..1].to_uppercase(), &api.name()[1..]);

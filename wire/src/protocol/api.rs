@@ -42,7 +42,7 @@ pub enum Api {
 
 impl Api {
     /// All apis in the order of their numbers.
-    pub const EVERY: &'static [Api] = &[
+    pub const ALL: &'static [Api] = &[
         Api::Hello,
         Api::Metadata,
         Api::CreateTopic,
@@ -65,12 +65,6 @@ impl Api {
         Api::EndTransaction,
     ];
 
-    /// The apis of version 0.1.0. The array's length is part of its type, so use [`Self::EVERY`].
-    pub const ALL: [Api; 16] = match Api::EVERY.first_chunk() {
-        Some(first) => *first,
-        None => [Api::Hello; 16], // there are more than 16
-    };
-
     #[inline]
     pub const fn to_wire(self) -> u8 {
         self as u8
@@ -79,7 +73,7 @@ impl Api {
     /// The api with this number on the wire, if any.
     #[inline]
     pub fn from_wire(raw: u8) -> Option<Api> {
-        Api::EVERY.iter().copied().find(|api| api.to_wire() == raw)
+        Api::ALL.iter().copied().find(|api| api.to_wire() == raw)
     }
 
     pub const fn name(self) -> &'static str {
@@ -104,15 +98,6 @@ impl Api {
             Api::Groups => "groups",
             Api::AddPartitions => "add partitions",
             Api::EndTransaction => "end transaction",
-        }
-    }
-
-    /// The maximum length prefix of a request of this api.
-    #[inline]
-    pub fn request_bytes_max(self, frame_bytes_max: u32) -> u32 {
-        match self {
-            Api::Produce => frame_bytes_max,
-            _ => frame_bytes_max.min(CONTROL_BYTES_MAX),
         }
     }
 }

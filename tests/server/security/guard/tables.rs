@@ -357,7 +357,7 @@ fn no_request_is_served_without_a_login() {
         assert_eq!(connect(guarded.server.kafka()).call(&frame), None, "{api:?}");
     }
     let wrapped = native(&GroupsFrame(&frame(5, ListGroupsRequest::default(), &[])));
-    let frames = Api::EVERY.iter().filter_map(|api| Some(native_case(*api, topic)?.0));
+    let frames = Api::ALL.iter().filter_map(|api| Some(native_case(*api, topic)?.0));
     let mut peers = Vec::new();
     // Refusals are delayed, so all requests are sent first.
     for frame in frames.chain([wrapped]) {
@@ -396,7 +396,7 @@ fn every_version_of_every_request_is_refused_to_strangers_and_to_users_without_r
                     }
                 }
             }
-            for &api in Api::EVERY {
+            for &api in Api::ALL {
                 let Some((frame, _)) = native_case(api, topic) else { continue };
                 assert!(ask_native(&mut own, api, &frame), "{api:?}");
             }
@@ -432,7 +432,7 @@ fn each_kafka_request_needs_exactly_its_rights_and_an_idempotent_producer_only_w
 fn each_native_request_needs_exactly_the_right_of_its_kafka_twin() {
     let mut guarded = Guarded::start(LoginFlag::Required);
     let (mut topic, mut alice) = (guarded.create("secret-topic"), guarded.native("alice"));
-    for &api in Api::EVERY {
+    for &api in Api::ALL {
         let Some((frame, need)) = native_case(api, topic) else { continue };
         let needs = [need];
         guarded.set_rights(&all_but(&needs, &needs[0]));
