@@ -38,12 +38,10 @@ fn text_is_stored_as_its_characters_however_it_was_saved() {
         assert!(error.contains(note) && error.is_empty() == note.is_empty(), "{topic}: {error}");
         assert_eq!(records(&server, topic), wanted, "{topic}");
     }
-    // UTF-16 without a byte-order mark could be anything, so it is stored unchanged, with a note
-    // about `--encoding`.
+    // UTF-16 without a byte-order mark could be anything, so it is stored unchanged.
     server.ok(&["topic", "create", "unmarked"]);
     let input = utf_16("one\ntwo\n");
-    let (_, _, error) = server.fed(&["produce", "unmarked"], &input);
-    assert!(error.contains("--encoding utf-16le"), "{error}");
+    server.fed(&["produce", "unmarked"], &input);
     assert_eq!(server.consumed("unmarked"), [&input[..], b"\n"].concat());
     server.ok(&["topic", "create", "named"]);
     server.fed(&["produce", "named", "--encoding", "utf-16le"], &input);
@@ -51,18 +49,24 @@ fn text_is_stored_as_its_characters_however_it_was_saved() {
 }
 
 #[test]
-fn what_begins_like_a_mark_and_is_no_text_passes_unchanged() {
+fn malformed_text_stops_the_input_and_encoding_bytes_sends_it_unchanged() {
     let server = TempServer::start();
     for (topic, input) in [
-        ("a", &b"\xff\xfe\x00\x00\x01\xd8\n\xff\n"[..]),
-        ("b", b"\xef\xbb\xbf\xff\xfe\n"),
-        ("c", b"\xfe\xff\xdc\x00\n"),
-        ("d", b"\x00\x01\x02\r\n\xef\xbb\xbf\n"),
+        ("a", &b"\xff\xfea\0\n\0\x01\xd8\n\xff\n"[..]),
+        ("b", b"\xef\xbb\xbfa\nb\xff\xfe\n"),
+        ("c", b"\xfe\xff\0a\0\n\xdc\x00\n"),
     ] {
         server.ok(&["topic", "create", topic]);
-        server.fed(&["produce", topic], input);
-        assert_eq!(server.consumed(topic), input, "{topic}");
+        let (code, _, error) = server.fed(&["produce", topic], input);
+        assert!(code == 1 && error.contains("after line 1: the input is not valid"), "{error}");
+        assert!(error.contains("--encoding bytes"), "{error}");
+        server.fed(&["produce", topic, "--encoding", "bytes"], input);
+        assert_eq!(server.consumed(topic), [b"a\n", input].concat(), "{topic}");
     }
+    let marked_later = b"\x00\x01\x02\r\n\xef\xbb\xbf\n";
+    server.ok(&["topic", "create", "d"]);
+    server.fed(&["produce", "d"], marked_later);
+    assert_eq!(server.consumed("d"), marked_later);
     server.ok(&["topic", "create", "kept"]);
     server.fed(&["produce", "kept", "--encoding", "bytes"], b"\xef\xbb\xbfa\n");
     assert_eq!(server.consumed("kept"), b"\xef\xbb\xbfa\n");

@@ -9,6 +9,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use encoding_rs::{DecoderResult, UTF_8};
+
 /// The largest PEM or password file. A system's CA bundle has about 200 KiB.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
@@ -22,41 +24,37 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Why bytes are not text.
+/// The place at which bytes are not text.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}: {why}")]
-#[non_exhaustive]
+#[error("line {line}: {}", Self::ADVICE)]
 pub struct EncodingError {
     /// The line's number, counted from 1.
     pub line: usize,
-    /// This text names the defect and tells the user how to correct it.
-    pub why: &'static str,
+}
+
+impl EncodingError {
+    pub const ADVICE: &str = "it has a NUL or a malformed character: save the file as UTF-8";
 }
 
 /// Decodes UTF-8, with or without a byte-order mark, or UTF-16 with one.
 pub fn text(bytes: &[u8]) -> Result<String, EncodingError> {
-    let text = match bytes {
-        [0xff, 0xfe, units @ ..] => utf16(units, u16::from_le_bytes)?,
-        [0xfe, 0xff, units @ ..] => utf16(units, u16::from_be_bytes)?,
-        _ => String::from_utf8(bytes.to_vec()).map_err(|error| {
-            let valid = bytes.iter().take(error.utf8_error().valid_up_to());
-            let line = 1 + valid.filter(|byte| **byte == b'\n').count();
-            EncodingError { line, why: "a character is not UTF-8: save the file as UTF-8" }
-        })?,
-    };
-    if let Some((before, _)) = text.split_once('\0') {
-        let why =
-            "it has NUL bytes, as UTF-16 without a byte-order mark has: save the file as UTF-8";
-        return Err(EncodingError { line: 1 + before.matches('\n').count(), why });
-    }
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    decode(bytes, true)
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, EncodingError> {
-    let (pairs, odd) = bytes.as_chunks::<2>();
-    let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(unit)).collect();
-    let why = "its UTF-16 text is damaged: save the file as UTF-8";
-    text.ok().filter(|_| odd.is_empty()).ok_or(EncodingError { line: 1, why })
+/// Like [`text`], but unless `is_whole`, the bytes may end within a character.
+pub fn decode(bytes: &[u8], is_whole: bool) -> Result<String, EncodingError> {
+    // This decoder changes to the encoding of a byte-order mark.
+    let mut decoder = UTF_8.new_decoder();
+    let text_bytes_max = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+    let mut text = String::with_capacity(text_bytes_max.unwrap_or(0));
+    let (result, _) = decoder.decode_to_string_without_replacement(bytes, &mut text, is_whole);
+    // A NUL is valid UTF-8, but would become an invisible part of a password.
+    let valid = text.split('\0').next().unwrap_or_default();
+    if result == DecoderResult::InputEmpty && valid.len() == text.len() {
+        Ok(text)
+    } else {
+        Err(EncodingError { line: 1 + valid.matches('\n').count() })
+    }
 }
 
 /// The password in the contents of a password file: the first line, with any spaces around it.

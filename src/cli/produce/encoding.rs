@@ -1,57 +1,58 @@
-//! Converts UTF-16 input of `ringlog produce` to UTF-8 and strips byte-order marks. All other input
-//! passes unchanged.
+//! Decodes the input of `ringlog produce` to UTF-8, if a byte-order mark or `--encoding` says that
+//! it is text. All other input passes unchanged.
 //!
-//! Every conversion is reported on standard error, and so is input that seems to need one.
+//! `encoding_rs_io` has such a reader, but it replaces malformed sequences, which would change
+//! records in silence.
 
+use std::collections::VecDeque;
 use std::io::{self, Read};
 
-const CHUNK_BYTES: usize = 256 << 10;
-/// Approximate limit on the bytes sniffed to tell UTF-16 text from binary data.
-const SNIFF_BYTES_MAX: usize = 4 << 10;
+use clap::ValueEnum;
+use encoding_rs::{Decoder, DecoderResult, UTF_16BE, UTF_16LE};
+
+use super::lines::CHUNK_BYTES;
+
+const BOM_BYTES_MAX: usize = 3;
 
 /// The values of `--encoding`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Encoding {
-    /// Detect the encoding from the first bytes.
     Auto,
     Bytes,
-    Utf16 {
-        is_big_endian: bool,
-    },
+    #[value(name = "utf-16le")]
+    Utf16Le,
+    #[value(name = "utf-16be")]
+    Utf16Be,
 }
 
 impl Encoding {
-    pub fn parse(name: &str) -> Result<Encoding, String> {
-        match name.to_ascii_lowercase().as_str() {
-            "auto" => Ok(Encoding::Auto),
-            "bytes" => Ok(Encoding::Bytes),
-            "utf-16le" | "utf16le" => Ok(Encoding::Utf16 { is_big_endian: false }),
-            "utf-16be" | "utf16be" => Ok(Encoding::Utf16 { is_big_endian: true }),
-            _ => Err("one of auto, bytes, utf-16le, utf-16be".to_owned()),
-        }
-    }
-
-    /// True if input starting with `first` is not transcoded, so that a progress bar can use the
-    /// file size.
-    pub fn keeps_length(self, first: &[u8]) -> bool {
+    /// Returns the encoding of input that begins with `first`, or `None` if it passes unchanged.
+    pub fn of_text(self, first: &[u8]) -> Option<&'static encoding_rs::Encoding> {
         match self {
-            Encoding::Bytes => true,
-            Encoding::Auto => !first.starts_with(b"\xff\xfe") && !first.starts_with(b"\xfe\xff"),
-            Encoding::Utf16 { .. } => false,
+            Encoding::Auto => encoding_rs::Encoding::for_bom(first).map(|(encoding, _)| encoding),
+            Encoding::Bytes => None,
+            Encoding::Utf16Le => Some(UTF_16LE),
+            Encoding::Utf16Be => Some(UTF_16BE),
         }
     }
 }
 
-/// A reader that converts the input.
+enum InputState {
+    /// The bytes so far may be the start of a byte-order mark.
+    Starting(Encoding),
+    Bytes,
+    Text(Decoder),
+    Malformed(&'static encoding_rs::Encoding),
+    Ended,
+}
+
+/// A reader that decodes the input. It returns the text before a malformed sequence, then fails.
 pub struct Transcoder<R> {
     from: R,
-    encoding: Encoding,
-    /// Converted bytes; `ready[at..]` is unread.
-    ready: Vec<u8>,
-    at: usize,
-    utf16: Option<Utf16>,
-    is_begun: bool,
-    /// A CR before a newline would end up in a record, which deserves a warning.
+    state: InputState,
+    undecoded: Vec<u8>,
+    ready: VecDeque<u8>,
+    /// True until the first chunk has been checked for a CR, which would end up in a record.
     warns_of_cr: bool,
     /// Prints a message for the user.
     tell: fn(&str),
@@ -61,94 +62,78 @@ impl<R: Read> Transcoder<R> {
     pub fn new(from: R, encoding: Encoding, warns_of_cr: bool, tell: fn(&str)) -> Transcoder<R> {
         Transcoder {
             from,
-            encoding,
-            ready: Vec::new(),
-            at: 0,
-            utf16: None,
-            is_begun: false,
-            warns_of_cr,
+            state: InputState::Starting(encoding),
+            undecoded: Vec::new(),
+            ready: VecDeque::new(),
+            warns_of_cr: warns_of_cr && encoding != Encoding::Bytes,
             tell,
         }
     }
 
-    /// Reads the first bytes and detects the encoding.
-    fn begin(&mut self) -> io::Result<()> {
-        self.is_begun = true;
-        if self.encoding == Encoding::Bytes {
-            return Ok(());
-        }
-        while needs_more(&self.ready) && self.ready.len() < SNIFF_BYTES_MAX {
-            let len = self.ready.len();
-            self.ready.resize(len + CHUNK_BYTES, 0);
-            let read = self.from.read(&mut self.ready[len..]);
-            self.ready.truncate(len + *read.as_ref().unwrap_or(&0));
-            match read {
-                Ok(0) => break,
-                Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
-                _ => {}
-            }
-        }
-        let (is_big_endian, mark) = match (self.encoding, self.ready.as_slice()) {
-            (Encoding::Utf16 { is_big_endian }, first) => {
-                let mark = if is_big_endian { b"\xfe\xff" } else { b"\xff\xfe" };
-                (is_big_endian, if first.starts_with(mark) { 2 } else { 0 })
-            }
-            (_, [0xff, 0xfe, text @ ..]) if is_text(text, false) == Some(true) => (false, 2),
-            (_, [0xfe, 0xff, text @ ..]) if is_text(text, true) == Some(true) => (true, 2),
-            (_, first) => {
-                if self.warns_of_cr {
-                    warn_of_line_endings(first, self.tell);
-                }
-                self.at = bom_len(first, self.tell);
+    /// Reads once, and moves what can be passed on to `ready`.
+    fn fill(&mut self) -> io::Result<()> {
+        let mut chunk = vec![0; CHUNK_BYTES];
+        let len = self.from.read(&mut chunk)?;
+        self.undecoded.extend_from_slice(&chunk[..len]);
+        if let InputState::Starting(flag) = self.state {
+            // No byte of a byte-order mark is ASCII, so a short first line does not wait for more.
+            let first = &self.undecoded;
+            if len > 0 && first.len() < BOM_BYTES_MAX && !first.iter().any(u8::is_ascii) {
                 return Ok(());
             }
-        };
-        if self.encoding == Encoding::Auto {
-            (self.tell)(
-                "the input begins like UTF-16: its text is sent as UTF-8 (--encoding bytes sends \
-                 it unchanged)",
-            );
+            self.begin(flag);
         }
-        let mut utf16 = Utf16 { is_big_endian, odd: None, high: None, position: mark as u64 };
-        let raw = std::mem::take(&mut self.ready);
-        utf16.decode(&raw[mark..], &mut self.ready)?;
-        if self.warns_of_cr {
-            warn_of_line_endings(&self.ready, self.tell);
+        let mut bytes = std::mem::take(&mut self.undecoded);
+        if let InputState::Text(decoder) = &mut self.state {
+            let text_bytes_max = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+            let mut text = String::with_capacity(text_bytes_max.expect("a chunk is small"));
+            match decoder.decode_to_string_without_replacement(&bytes, &mut text, len == 0).0 {
+                DecoderResult::InputEmpty if len == 0 => self.state = InputState::Ended,
+                DecoderResult::InputEmpty => {}
+                _ => self.state = InputState::Malformed(decoder.encoding()),
+            }
+            bytes = text.into_bytes();
         }
-        self.utf16 = Some(utf16);
+        if !bytes.is_empty() && std::mem::take(&mut self.warns_of_cr) {
+            warn_of_line_endings(&bytes, self.tell);
+        }
+        self.ready = bytes.into();
         Ok(())
+    }
+
+    fn begin(&mut self, flag: Encoding) {
+        let Some(encoding) = flag.of_text(&self.undecoded) else {
+            self.state = InputState::Bytes;
+            return;
+        };
+        if flag == Encoding::Auto {
+            (self.tell)(&format!(
+                "the input has the byte-order mark of {}: its text is sent as UTF-8, without the \
+                 mark (--encoding bytes sends it unchanged)",
+                encoding.name()
+            ));
+        }
+        self.state = InputState::Text(encoding.new_decoder());
     }
 }
 
 impl<R: Read> Read for Transcoder<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if !self.is_begun {
-            self.begin()?;
-        }
-        while self.at == self.ready.len() {
-            let Some(utf16) = &mut self.utf16 else { return self.from.read(into) };
-            let mut raw = vec![0; CHUNK_BYTES];
-            let len = self.from.read(&mut raw)?;
-            (self.at, self.ready) = (0, Vec::new());
-            if len == 0 {
-                return utf16.end().map(|()| 0);
+        while self.ready.is_empty() {
+            match self.state {
+                InputState::Starting(_) | InputState::Text(_) => self.fill()?,
+                InputState::Bytes => return self.from.read(into),
+                InputState::Ended => return Ok(0),
+                InputState::Malformed(encoding) => {
+                    let why = format!(
+                        "the input is not valid {}; --encoding bytes sends it unchanged",
+                        encoding.name()
+                    );
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+                }
             }
-            utf16.decode(&raw[..len], &mut self.ready)?;
         }
-        let len = into.len().min(self.ready.len() - self.at);
-        into[..len].copy_from_slice(&self.ready[self.at..self.at + len]);
-        self.at += len;
-        Ok(len)
-    }
-}
-
-/// True if more bytes are needed to detect the encoding.
-fn needs_more(first: &[u8]) -> bool {
-    match first {
-        [] | [0xef | 0xfe | 0xff] | [0xef, 0xbb] => true,
-        [0xff, 0xfe, text @ ..] => is_text(text, false).is_none(),
-        [0xfe, 0xff, text @ ..] => is_text(text, true).is_none(),
-        _ => false,
+        self.ready.read(into)
     }
 }
 
@@ -168,104 +153,6 @@ fn warn_of_line_endings(first: &[u8], tell: fn(&str)) {
             "lines end in CR LF: the CR is stored at the end of their values (`tr -d '\\r'` \
              removes it from the input)",
         );
-    }
-}
-
-/// Returns the length of the UTF-8 byte-order mark to skip, if any. Warns if the input looks like
-/// UTF-16, whose lines would be split in the middle of characters.
-fn bom_len(first: &[u8], tell: fn(&str)) -> usize {
-    if let Some(text) = first.strip_prefix(b"\xef\xbb\xbf") {
-        // The first read may end in the middle of a character.
-        if std::str::from_utf8(text).is_err_and(|error| error.error_len().is_some()) {
-            return 0;
-        }
-        tell("the byte-order mark before the first line is left out (--encoding bytes keeps it)");
-        return first.len() - text.len();
-    }
-    let has_mark = first.starts_with(b"\xff\xfe") || first.starts_with(b"\xfe\xff");
-    let pairs = first.as_chunks::<2>().0;
-    let is_wide = |zero: usize| {
-        pairs.len() >= 4 && pairs.iter().all(|pair| pair[zero] == 0 && pair[1 - zero] != 0)
-    };
-    let name = match (is_wide(1), is_wide(0)) {
-        (true, _) => "utf-16le",
-        (_, true) => "utf-16be",
-        _ if has_mark => "utf-16le or utf-16be",
-        _ => return 0,
-    };
-    tell(&format!(
-        "the input looks like UTF-16, but is sent as plain bytes, which breaks its lines at the \
-         wrong places. If it is text, use --encoding {name}"
-    ));
-    0
-}
-
-/// True if the bytes after a byte-order mark are UTF-16 text: valid characters, no NUL, and at
-/// least one ASCII character. Anything else is probably binary. `None` if more bytes are needed.
-fn is_text(bytes: &[u8], is_big_endian: bool) -> Option<bool> {
-    let mut utf16 = Utf16 { is_big_endian, odd: None, high: None, position: 0 };
-    let mut text = Vec::new();
-    if utf16.decode(bytes, &mut text).is_err() || text.contains(&0) {
-        return Some(false);
-    }
-    text.iter().any(u8::is_ascii).then_some(true)
-}
-
-/// An incremental UTF-16 decoder. Its input may be split anywhere.
-struct Utf16 {
-    is_big_endian: bool,
-    /// The first byte of an incomplete code unit.
-    odd: Option<u8>,
-    /// A high surrogate that awaits its low surrogate.
-    high: Option<u16>,
-    /// Input bytes decoded so far.
-    position: u64,
-}
-
-impl Utf16 {
-    fn decode(&mut self, bytes: &[u8], text: &mut Vec<u8>) -> io::Result<()> {
-        text.reserve(bytes.len());
-        for byte in bytes {
-            self.position += 1;
-            let Some(first) = self.odd.take() else {
-                self.odd = Some(*byte);
-                continue;
-            };
-            let pair = [first, *byte];
-            let unit = if self.is_big_endian {
-                u16::from_be_bytes(pair)
-            } else {
-                u16::from_le_bytes(pair)
-            };
-            let is_high = (0xd800..0xdc00).contains(&unit);
-            let units = match self.high.take() {
-                None if is_high => {
-                    self.high = Some(unit);
-                    continue;
-                }
-                None => [unit, 0],
-                Some(high) => [high, unit],
-            };
-            let decoded = char::decode_utf16(units).next();
-            let character = decoded.and_then(Result::ok).ok_or_else(|| self.wrong())?;
-            text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
-        }
-        Ok(())
-    }
-
-    /// Checks that the input does not end in the middle of a character.
-    fn end(&self) -> io::Result<()> {
-        if self.odd.is_none() && self.high.is_none() { Ok(()) } else { Err(self.wrong()) }
-    }
-
-    fn wrong(&self) -> io::Error {
-        io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!(
-                "this is not UTF-16 at byte {}; --encoding bytes sends the input unchanged",
-                self.position
-            ),
-        )
     }
 }
 
@@ -302,11 +189,9 @@ mod tests {
     proptest! {
         #[test]
         fn marked_text_becomes_utf_8_however_it_comes(text in "\\PC{0,60}", piece in 1usize..9) {
-            let text = format!("{text}\n");
-            for is_big_endian in [false, true] {
+            for (named, is_big_endian) in [(Encoding::Utf16Le, false), (Encoding::Utf16Be, true)] {
                 let marked = wide(&format!("\u{feff}{text}"), is_big_endian);
                 prop_assert_eq!(read(&marked, Encoding::Auto, piece).unwrap(), text.as_bytes());
-                let named = Encoding::Utf16 { is_big_endian };
                 prop_assert_eq!(read(&marked, named, piece).unwrap(), text.as_bytes());
             }
             let marked = format!("\u{feff}{text}");
@@ -326,18 +211,9 @@ mod tests {
         }
     }
 
-    /// These bytes begin like a byte-order mark, but are not text.
     #[test]
-    fn binary_input_passes_unchanged_whatever_it_begins_with() {
-        for bytes in [
-            &b"\xff\xfe\x00\x00binary\n"[..],
-            b"\xff\xfe\x41\x00\x00\xdc\x0a\x00",
-            b"\xfe\xff\x80\x81\x82\x83",
-            b"\xef\xbb\xbf\xff\xff\n",
-            b"\xef\xbb",
-            b"\xff",
-            b"a\x00b\x00c\x00d\x00\n\x00",
-        ] {
+    fn a_part_of_a_mark_passes_unchanged_and_so_does_utf_16_without_one() {
+        for bytes in [&b"\xef\xbb"[..], b"\xff", b"a\x00b\x00c\x00d\x00\n\x00"] {
             assert_eq!(read(bytes, Encoding::Auto, 100).expect("reads"), bytes, "{bytes:?}");
         }
     }
@@ -349,5 +225,13 @@ mod tests {
         assert!(read(&cut, Encoding::Auto, 3).is_err(), "half a unit");
         cut.push(0xd8);
         assert!(read(&cut, Encoding::Auto, 3).is_err(), "half a character");
+    }
+
+    #[test]
+    fn a_short_first_line_does_not_wait_for_more_input() {
+        let (reader, mut writer) = io::pipe().expect("a pipe");
+        io::Write::write_all(&mut writer, b"a\n").expect("written");
+        let read = Transcoder::new(reader, Encoding::Auto, true, |_| {}).read(&mut [0; 8]);
+        assert_eq!(read.expect("reads"), 2);
     }
 }

@@ -37,8 +37,6 @@ const FIELD: &str = "a field: value, key, headers, partition, timestamp or offse
 const HEADER_FIELD: &str = "a field of a header: key or value";
 /// An error shows this many bytes of an unknown field's name.
 const NAME_BYTES_MAX: usize = 64;
-/// `cat` of files from Windows leaves this in front of a line.
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// An error is what was expected at the parser's position.
 type Parsed<T> = Result<T, &'static str>;
@@ -74,7 +72,7 @@ impl<'a> JsonLineParser<'a> {
     /// Returns `None` for a blank line.
     #[inline]
     pub(crate) fn parse(&mut self, line: &'a [u8]) -> Result<Option<JsonLine<'a>>, JsonLineError> {
-        self.rest = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+        self.rest = line;
         self.skip_whitespace();
         if self.rest.is_empty() {
             return Ok(None);

@@ -109,9 +109,9 @@ pub struct ProduceArgs {
     /// key is no key.
     #[arg(short = 'Z', long)]
     tombstone: bool,
-    /// Input encoding: auto, bytes, utf-16le or utf-16be. UTF-16 is converted to UTF-8. With auto,
-    /// a byte-order mark selects the encoding; without one, bytes are sent unchanged.
-    #[arg(long, default_value = "auto", value_name = "E", value_parser = Encoding::parse)]
+    /// With auto, input with a byte-order mark is decoded and sent as UTF-8, and other input is
+    /// sent unchanged. With bytes, all input is. UTF-16 without a mark needs its name.
+    #[arg(long, default_value = "auto", value_name = "E", ignore_case = true)]
     encoding: Encoding,
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec,
           help = "none, gzip, snappy, lz4 or zstd. The default is none, but JSON input changes to \
@@ -281,7 +281,7 @@ impl Input {
         let is_size_known = about.is_file()
             && file
                 .read_at(&mut first, 0)
-                .is_ok_and(|len| args.encoding.keeps_length(&first[..len]));
+                .is_ok_and(|len| args.encoding.of_text(&first[..len]).is_none());
         let len = is_size_known.then_some(about.len());
         Ok(Input {
             from: Box::new(Transcoder::new(file, args.encoding, warns_of_cr, eprint_line)),

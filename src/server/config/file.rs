@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::Resettable;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, Args, Command, FromArgMatches};
+use ringlog_client::internals::files;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -92,8 +93,7 @@ pub(super) fn parse(text: &str) -> Result<(Flags, BTreeMap<String, usize>), Vec<
 }
 
 fn decode(bytes: &[u8]) -> Result<String, LineError> {
-    ringlog_client::internals::files::text(bytes)
-        .map_err(|error| (error.line, error.why.to_owned()))
+    files::text(bytes).map_err(|error| (error.line, files::EncodingError::ADVICE.to_owned()))
 }
 
 #[derive(Default)]

@@ -239,7 +239,8 @@ fn after_a_denial_the_keys_are_read_again() {
         let text = format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = secret\n");
         fs::write(&file, text).unwrap();
     };
-    write_keys("oldkey");
+    fs::write(&file, "\u{feff}AWS_ACCESS_KEY_ID=oldkey\r\nAWS_SECRET_ACCESS_KEY=secret\r\n")
+        .unwrap();
     let source = format!("file:{}", file.display());
     let (server, mut history) = tiered(&site, &["--remote-credentials", &source]);
     site.s3

@@ -88,7 +88,8 @@ fn keys_from_file(path: &Path) -> Result<AwsCredential, String> {
     let place = path.display().to_string();
     let bytes = read_small(path).map_err(|error| format!("cannot read {place}: {error}"))?;
     let bytes = bytes.ok_or_else(|| format!("{place} does not exist"))?;
-    let text = String::from_utf8_lossy(&bytes);
+    let text = ringlog_client::internals::files::text(&bytes)
+        .map_err(|error| format!("{place}, {error}"))?;
     let values = |name: &'static str| {
         let pairs = text.lines().filter_map(|line| line.split_once('='));
         pairs.filter(move |(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|pair| pair.1)

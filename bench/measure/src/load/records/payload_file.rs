@@ -88,8 +88,12 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
     };
     let mut bytes = Vec::new();
     File::open(path).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut bytes)).map_err(why)?;
-    // As for `ringlog produce`, text becomes UTF-8, and other bytes stay as they are.
-    let bytes = ringlog_client::internals::files::text(&bytes).map_or(bytes, String::into_bytes);
+    // As for `ringlog produce`, only a file with a byte-order mark is decoded.
+    if encoding_rs::Encoding::for_bom(&bytes).is_some() {
+        let text =
+            ringlog_client::internals::files::decode(&bytes, (bytes.len() as u64) < FILE_BYTES_MAX);
+        bytes = text.map_err(|error| why(io::Error::other(error)))?.into_bytes();
+    }
     let lines = bytes.strip_suffix(b"\n").unwrap_or(&bytes).split(|byte| *byte == b'\n');
     let lines = Vec::from_iter(lines.map(|line| line[..line.len().min(LINE_BYTES_MAX)].to_vec()));
     if lines.iter().all(Vec::is_empty) {
@@ -115,6 +119,9 @@ mod tests {
             PayloadFile::read(dir.path().join("sample")).unwrap()
         };
         assert_eq!(file(b"\xff\xfea\0\n\0b\0").lines().unwrap(), [b"a", b"b"]);
+        assert_eq!(file(b"a\n\xe4").lines().unwrap(), [b"a", b"\xe4"]);
+        fs::write(dir.path().join("malformed"), b"\xef\xbb\xbfa\n\xe4").unwrap();
+        assert!(PayloadFile::read(dir.path().join("malformed")).unwrap_err().contains("line 2"));
         let caveat = |bytes: &[u8]| file(bytes).caveat(100_000).unwrap_or("none");
         assert!(caveat(b"\x1f\x8b\x08\0").contains("unpack it"));
         for (lines, wanted) in [(50, "too well"), (20_000, "none"), (30_000, "only its first")] {
