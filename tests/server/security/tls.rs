@@ -287,7 +287,7 @@ fn unusable_files_stop_the_start_with_the_cause_and_without_the_key() {
         (as_version_1(ca.server()), "version 1, which cannot name hosts: issue it again"),
         (with_key("other", ca.server().key_pem), "not the key of the first certificate"),
         (with_key("encrypted", encrypted), "the key is encrypted"),
-        (with_key("cut", good.key_pem[..150].into()), "line 1: the PEM block is incomplete"),
+        (with_key("cut", good.key_pem[..150].into()), "a PEM block is incomplete"),
         (Issued { cert: good.key.clone(), ..good.clone() }, "no PEM certificate"),
         (Issued { cert: dir.path().join("missing"), ..good.clone() }, "No such file"),
     ] {

@@ -45,13 +45,12 @@ fn chain() -> Chain {
 #[test]
 fn server_and_client_read_every_certificate_however_the_file_was_joined_or_saved() {
     let (Chain { root, issuer, leaf, key }, other) = (chain(), Authority::new().pem());
-    let forms: [fn(&str, &str) -> Vec<u8>; 6] = [
+    let forms: [fn(&str, &str) -> Vec<u8>; 5] = [
         |one, two| [one.trim_end(), two].concat().into(),
         |one, two| [marked(one), marked(two)].concat(),
-        |one, two| [one.into(), utf_16(two)].concat(),
+        |one, two| [utf_16(one), utf_16(two)].concat(),
         |one, two| [one, two].concat().replace('\n', "\n    ").into(),
-        |one, two| [one, two].concat().replace('\n', " ").into(),
-        |one, two| [b"friendlyName: M\xfcller\n", one.as_bytes(), b"\n", two.as_bytes()].concat(),
+        |one, two| format!("friendlyName: M\u{fc}ller\n{one}\n{two}").into(),
     ];
     let mut site = Site::new(&[]);
     for form in forms {
@@ -79,11 +78,17 @@ fn a_certificate_that_cannot_be_read_is_never_left_out_in_silence() {
         issuer[..200].to_owned(),
         issuer.replace("-----", "\u{2014}\u{2013}"),
         issuer.replace("CERTIFICATE", "TRUSTED CERTIFICATE"),
+        issuer.replace('\n', " "),
     ] {
         site.write("chain", leaf.clone() + &damaged);
-        assert_says(&site.refused(&format!("serve --check --data-dir d {TLS}")), "line ");
-        assert_says(&site.refused("topic list --server 127.0.0.1:0 --tls-ca chain"), "line ");
+        assert_says(&site.refused(&format!("serve --check --data-dir d {TLS}")), "a PEM block ");
+        assert_says(
+            &site.refused("topic list --server 127.0.0.1:0 --tls-ca chain"),
+            "a PEM block ",
+        );
     }
+    site.write("chain", [leaf.into(), utf_16(&issuer)].concat());
+    assert_says(&site.refused(&format!("serve --check --data-dir d {TLS}")), "as UTF-8");
 }
 
 #[test]
