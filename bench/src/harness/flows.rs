@@ -59,8 +59,7 @@ pub fn endtoend(
 ) -> io::Result<EndToEndDriver> {
     let EndToEndWorkload { records, target, rate, beside, pace, behind, .. } = row;
     let consumers = row.readers.unwrap_or(1) as usize;
-    let create =
-        |name, partitions, settings| server.create(target, (name, 0), partitions, settings);
+    let create = |name, partitions, settings| server.create(target, name, partitions, settings);
     let mut live = match backlog.as_ref().zip(*behind) {
         Some((log, bytes)) => reader(log, consumers, bytes),
         None => {
@@ -172,9 +171,8 @@ pub fn sustained(
 ) -> io::Result<ProduceDriver> {
     let ProduceWorkload { records, target, partitions, shape, .. } = row;
     let mut topics = vec![first.locations.clone()];
-    for number in 1..load.topics {
-        let shard = number * *partitions as usize;
-        topics.push(server.create(target, ("bench", shard), *partitions, &[])?);
+    for _ in 1..load.topics {
+        topics.push(server.create(target, "bench", *partitions, &[])?);
     }
     let mut production = Production {
         producers: shape.connections as usize,

@@ -9,9 +9,8 @@ macro_rules! counts {
         pub struct WritePathCounts { $($(pub $counter: u64,)+)+ }
 
         impl WritePathCounts {
-            /// Returns `None` for a server before 0.6.0, which lacks these counters.
-            pub fn read(counter: impl Fn(&str) -> Option<u64>) -> Option<Self> {
-                Some(Self { $($($counter: counter(stringify!($counter))?,)+)+ })
+            pub fn read(counter: impl Fn(&str) -> u64) -> Self {
+                Self { $($($counter: counter(stringify!($counter)),)+)+ }
             }
 
             fn combine(self, other: Self, by: fn(u64, u64) -> u64) -> Self {

@@ -137,7 +137,7 @@ pub struct CounterSnapshot {
     bytes: u64,
     writes: u64,
     flushes: u64,
-    write_path: Option<WritePathCounts>,
+    write_path: WritePathCounts,
     journal_commits: u64,
     segments_rolled: u64,
     calls: SyscallCounts,
@@ -155,7 +155,7 @@ impl CounterSnapshot {
             bytes: self.bytes.saturating_sub(earlier.bytes),
             writes: self.writes.saturating_sub(earlier.writes),
             flushes: self.flushes.saturating_sub(earlier.flushes),
-            write_path: self.write_path.zip(earlier.write_path).map(|(now, then)| now.since(then)),
+            write_path: Some(self.write_path.since(earlier.write_path)),
             journal_commits: self.journal_commits.saturating_sub(earlier.journal_commits),
             segments_rolled: self.segments_rolled.saturating_sub(earlier.segments_rolled),
             writes_in_flight: writes.sum_s() / seconds.max(1e-9),
@@ -195,7 +195,7 @@ pub fn counts(addr: ServerAddr) -> io::Result<CounterSnapshot> {
             bytes: of("bytes_in"),
             writes: of("writes"),
             flushes: of("flushes"),
-            write_path: WritePathCounts::read(|name| counter_if_known(&stats, name)),
+            write_path: WritePathCounts::read(|name| find_counter(&stats, name)),
             journal_commits: of("journal_commits"),
             segments_rolled: of("segments_rolled"),
             calls: SyscallCounts {
@@ -222,11 +222,7 @@ fn stats<T>(
 }
 
 fn find_counter(stats: &StatsResponse<'_>, name: &str) -> u64 {
-    counter_if_known(stats, name).unwrap_or(0)
-}
-
-fn counter_if_known(stats: &StatsResponse<'_>, name: &str) -> Option<u64> {
-    stats.counters.iter().find(|one| one.name == name).map(|one| one.value)
+    stats.counters.iter().find(|one| one.name == name).map_or(0, |one| one.value)
 }
 
 /// The handle of a topic's first partition. It changes when the server restarts.

@@ -8,9 +8,8 @@ use std::io;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use ringlog_engine::policy::place::shard_of;
 use ringlog_wire::types::Handle;
 
 use super::admin::{self, CounterSnapshot, ServerIdentity, StoreTransfers};
@@ -33,7 +32,6 @@ use crate::sys;
 /// The file with a server's calibration of this machine. A copy saves the next server the
 /// calibration.
 const CALIBRATION_FILE: &str = "ringlog-measured.toml";
-const CALIBRATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// A server that accepts no connection within this time has crashed.
 const ALIVE_WITHIN: Duration = Duration::from_secs(2);
 
@@ -188,15 +186,15 @@ impl ServerUnderTest {
         batches: &BatchSet,
         more: &[(&str, &str)],
     ) -> io::Result<BenchTopic> {
-        let locations = self.create(target, (name, 0), partitions, more)?;
+        let locations = self.create(target, name, partitions, more)?;
         BenchTopic::new(locations, self.data_dirs.clone(), batches)
     }
 
-    /// Creates a topic, and returns its partitions. [`Self::name_for_shard`] explains `shard`.
+    /// Creates a topic, and returns its partitions.
     pub fn create(
         &self,
         target: &ServerSpec,
-        (name, shard): (&str, usize),
+        name: &str,
         partitions: u32,
         more: &[(&str, &str)],
     ) -> io::Result<Vec<PartitionAddr>> {
@@ -205,7 +203,7 @@ impl ServerUnderTest {
         let settings: Vec<(&str, &str)> = own.chain(more.iter().copied()).collect();
         match self.kind {
             ServerKind::Ringlog => {
-                let name = self.name_for_shard(name, shard);
+                let name = unique(name);
                 if self.child.is_none() {
                     self.made.borrow_mut().push(name.clone());
                 }
@@ -238,19 +236,6 @@ impl ServerUnderTest {
             }
             ServerKind::Loop => {
                 Err(io::Error::other("the tokio-uring server has only one partition"))
-            }
-        }
-    }
-
-    /// Up to version 0.4.0, a topic's name decides the shard of its first partition. This name
-    /// gives it `shard`, modulo the number of shards, so that such a server is loaded as evenly as
-    /// a later one, which balances the partitions itself.
-    fn name_for_shard(&self, base: &str, shard: usize) -> String {
-        let shards = self.identity.shards.len().clamp(1, u16::MAX.into());
-        loop {
-            let name = unique(base);
-            if usize::from(shard_of(&name, 0, shards as u16).0) == shard % shards {
-                return name;
             }
         }
     }
@@ -463,26 +448,12 @@ fn launch(
 }
 
 /// Copies an earlier server's calibration to the next one's data directory, so that both commit
-/// their journals in the same way. The line `again`, which makes a version before 0.6.0 repeat a
-/// disturbed calibration, is omitted.
+/// their journals in the same way.
 pub fn copy_calibration(from: &Path, to: &Path) {
-    let Ok(text) = std::fs::read_to_string(from.join(CALIBRATION_FILE)) else { return };
-    let lines = text.lines().filter(|line| !line.starts_with("again = "));
-    let text: String = lines.flat_map(|line| [line, "\n"]).collect();
+    let Ok(bytes) = std::fs::read(from.join(CALIBRATION_FILE)) else { return };
     // If this fails, the next server calibrates by itself.
     let _ =
-        std::fs::create_dir_all(to).and_then(|()| std::fs::write(to.join(CALIBRATION_FILE), text));
-}
-
-/// Waits for an older version's calibration of its send paths. If the results do not appear within
-/// `CALIBRATION_TIMEOUT`, there was nothing to calibrate.
-pub fn await_calibration(dir: &Path) {
-    let deadline = Instant::now() + CALIBRATION_TIMEOUT;
-    let file = dir.join(CALIBRATION_FILE);
-    let has_ended = || std::fs::read_to_string(&file).is_ok_and(|text| text.contains("sendfile"));
-    while !has_ended() && Instant::now() < deadline && !sys::stopped() {
-        std::thread::sleep(Duration::from_millis(20));
-    }
+        std::fs::create_dir_all(to).and_then(|()| std::fs::write(to.join(CALIBRATION_FILE), bytes));
 }
 
 /// Makes a topic name that no other run has, not even a simultaneous one. Each deletes its topics.

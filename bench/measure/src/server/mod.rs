@@ -13,16 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::sys;
-use instance::{ServerUnderTest, await_calibration, copy_calibration};
+use instance::{ServerUnderTest, copy_calibration};
 use target::{Loss, ServerSpec, SplitFlags, flag_value};
-
-/// Returns true for a version before 0.6.0 that measures its send paths while it serves. `compare`
-/// would be unfair to it if trials began meanwhile.
-fn calibrates_send_paths(target: &ServerSpec, greeting: &str) -> bool {
-    (1..=5).any(|minor| greeting.starts_with(&format!("ringlog 0.{minor}.")))
-        && flag_value(&target.flags, "--fetch-path").is_none_or(|path| path == "auto")
-        && flag_value(&target.flags, "--autotune") != Some("off")
-}
 
 /// The servers of a run. Targets with the same server flags share one.
 pub struct Servers {
@@ -73,9 +65,6 @@ impl Servers {
                 return Err(io::Error::new(io::ErrorKind::Unsupported, why));
             }
             crate::note!("warning: with '{}', {why}", key.flags);
-        }
-        if target.is_managed() && calibrates_send_paths(&target, &server.identity.server) {
-            await_calibration(&data_dirs[0]);
         }
         // A first start probes the store, and remote acks would wait for that.
         while target.loss() == Loss::Remote && !sys::stopped() && !server.has_begun_uploads()? {
