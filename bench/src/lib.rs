@@ -38,7 +38,6 @@ use harness::workload::Workload;
 
 /// Runs the command line. The exit code is 0 for success, 1 for a failure, 2 for a wrong command
 /// line, and 3 if `flush --check` found no policy within the limits.
-#[doc(hidden)]
 pub fn main() -> ExitCode {
     if std::env::args_os().next().is_some_and(|name| name == server::program::AS_RINGLOG) {
         return ringlog::cli::main();

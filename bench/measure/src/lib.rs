@@ -3,7 +3,6 @@
 //!
 //! **This crate is no API,** and may change in any version.
 
-#![doc(hidden)]
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 #[macro_use]
