@@ -52,7 +52,6 @@ fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
     // One block decides nothing, so the answer has values and no ratio.
     let verdict = &result["verdict"];
     let sentences = verdict["sentences"].as_array().unwrap();
-    let sentences = &sentences[..sentences.len() - verdict["notes"].as_array().unwrap().len()];
     assert!(sentences.len() <= 3 && !json!(sentences).to_string().contains("x the"), "{verdict}");
     assert!(!verdict.to_string().contains("use this") && verdict["next"] == json!([]), "{verdict}");
 }

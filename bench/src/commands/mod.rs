@@ -121,8 +121,6 @@ pub struct CommandOutput {
     pub details: Value,
     /// Command-specific fields at the top level of the JSON.
     pub more: Value,
-    /// True if `rows` in the JSON has only the metrics of each trial, without its case.
-    pub has_flat_rows: bool,
     /// More JSON files for `--out`, with their names.
     pub files: Vec<(&'static str, Value)>,
 }
@@ -361,7 +359,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
 
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {
     let RunResults { experiment, trials, .. } = run;
-    let CommandOutput { report, details, more, has_flat_rows, files } = output;
+    let CommandOutput { report, details, more, files } = output;
     let sentences = report.sentences.iter().chain(&report.notes);
     let sentences = sentences.map(crate::output::terminal::line);
     let mut names: Vec<String> = Vec::new();
@@ -392,7 +390,6 @@ fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> Ru
         verdict: report,
         day: day.get(..10).unwrap_or_default().to_string(),
         more: more.as_object().cloned().unwrap_or_default(),
-        has_flat_rows,
         files,
     }
 }

@@ -32,17 +32,14 @@ const IDENTITY: &str = "unfinished.json";
 const MACHINE_FACTS: [&str; 5] = ["cpu", "kernel", "file system", "mount source", "drives"];
 
 #[derive(Serialize)]
-struct Document<'a, R> {
+struct Document<'a> {
     #[serde(flatten)]
     summary: &'a RunSummary,
-    rows: Vec<&'a R>,
+    rows: &'a [Trial],
 }
 
 pub fn json(summary: &RunSummary, trials: &[Trial]) -> Result<String, String> {
-    if summary.has_flat_rows {
-        return to_json(&Document { summary, rows: trials.iter().map(|it| &it.row).collect() });
-    }
-    to_json(&Document { summary, rows: trials.iter().collect() })
+    to_json(&Document { summary, rows: trials })
 }
 
 /// Creates the directory. An existing one must be empty.
@@ -165,21 +162,13 @@ pub fn append(dir: &Path, trial: &Trial) -> io::Result<()> {
     file.write_all(&line(trial)?)
 }
 
-fn line<T: Serialize>(trial: &T) -> io::Result<Vec<u8>> {
+fn line(trial: &Trial) -> io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(trial).map_err(io::Error::other)?;
     line.push(b'\n');
     Ok(line)
 }
 
-/// A line with the row's fields at the top level instead of under `row`, as `quick` and `ratios`
-/// have it.
-fn flat_line(trial: &Trial) -> io::Result<Vec<u8>> {
-    let mut all = serde_json::to_value(&trial.row).map_err(io::Error::other)?;
-    all["case"] = serde_json::to_value(&trial.case).map_err(io::Error::other)?;
-    line(&all)
-}
-
-/// Parses a nested or a flat line.
+/// Parses a trial. Up to 0.6.0, `quick` and `ratios` saved the fields of `row` at the top level.
 fn parse_line(line: &str) -> serde_json::Result<Trial> {
     let mut all: serde_json::Value = serde_json::from_str(line)?;
     let case = serde_json::from_value(all["case"].take())?;
@@ -216,7 +205,6 @@ pub fn read_summary(dir: &Path) -> Result<RunSummary, String> {
 }
 
 pub fn finalize(dir: &Path, summary: &RunSummary, trials: &[Trial]) -> io::Result<()> {
-    let line = if summary.has_flat_rows { flat_line } else { line::<Trial> };
     let lines: Vec<Vec<u8>> = trials.iter().map(line).collect::<io::Result<_>>()?;
     // The old file is the only copy of the trials, and the disk may be full.
     let new = dir.join(ROWS).with_extension("new");

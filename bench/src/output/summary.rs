@@ -1,6 +1,6 @@
 //! The summary of a run: everything in the JSON output and in `env.json` except the trials.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use crate::machine::env::{Cores, Env};
@@ -36,7 +36,7 @@ pub struct RunSummary {
     pub idle_busy_cores: Option<f64>,
     pub interrupted: bool,
     /// The whole report, with its table and charts.
-    #[serde(default, serialize_with = "write_verdict", deserialize_with = "read_verdict")]
+    #[serde(default, deserialize_with = "read_verdict")]
     pub verdict: RunReport,
     /// The day on which the run ended, such as "2026-12-18".
     #[serde(default)]
@@ -44,22 +44,12 @@ pub struct RunSummary {
     /// Command-specific fields at the top level of the JSON.
     #[serde(flatten)]
     pub more: Map<String, Value>,
-    /// True if `rows` in the JSON output has only the metrics of each trial, without its case.
-    #[serde(skip)]
-    pub has_flat_rows: bool,
     /// More JSON files for the result directory, with their names.
     #[serde(skip)]
     pub files: Vec<(&'static str, Value)>,
 }
 
-/// In the JSON, `sentences` has every finding, and `notes` repeats those that follow the table.
-/// Released versions have put them in either field, so scripts read both.
-fn write_verdict<S: Serializer>(report: &RunReport, to: S) -> Result<S::Ok, S::Error> {
-    let sentences = [&report.sentences[..], &report.notes].concat();
-    RunReport { sentences, ..report.clone() }.serialize(to)
-}
-
-/// Undoes [`write_verdict`]. A result of 0.5.0 has its notes only once.
+/// A result that 0.6.0 has saved repeats its `notes` at the end of `sentences`.
 fn read_verdict<'de, D: Deserializer<'de>>(from: D) -> Result<RunReport, D::Error> {
     let mut report = RunReport::deserialize(from)?;
     if report.sentences.ends_with(&report.notes) {

@@ -165,7 +165,7 @@ fn one_engine_alone_is_not_compared_with_the_other() {
     let part = ["--only", "fetch", "--connections", "4", "--record", "100"];
     let words = [&["run", "shapes", "--engine", "syscall", "--rounds", "1"], &part[..]].concat();
     let verdict = &measure(dir.path(), &words)["verdict"];
-    let claims = [&verdict["sentences"], &verdict["pictures"][0]["title"]];
+    let claims = [&verdict["sentences"], &verdict["notes"], &verdict["pictures"][0]["title"]];
     assert!(claims.iter().all(|text| !text.to_string().contains("io_uring")), "{verdict}");
 }
 
@@ -221,7 +221,7 @@ fn thirty_records_have_no_p99_and_a_light_load_writes_at_most_16_gib() {
 fn hotcold_credits_no_direct_read_to_the_page_cache() {
     let words = ["hotcold", "--rounds", "1", "--seconds", "0.05", "--flags", "--io direct"];
     let verdict = &measure(folder().path(), &words)["verdict"];
-    let text = verdict["sentences"].to_string();
+    let text = json!([verdict["sentences"], verdict["notes"]]).to_string();
     assert!(
         text.contains("no row is proven hot") && !text.contains("from the page cache"),
         "{text}"

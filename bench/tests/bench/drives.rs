@@ -41,7 +41,7 @@ fn quick_has_a_ceiling_for_each_directory_and_for_all() {
     let report = report(&output);
     let rows = report["rows"].as_array().unwrap();
     for name in ["drive write", "drive write, --dir 2", "drive read", "drive read, --dir 1"] {
-        let row = rows.iter().find(|row| row["name"] == name).expect(name);
+        let row = &rows.iter().find(|trial| trial["row"]["name"] == name).expect(name)["row"];
         assert!(row["bytes"].as_u64() > Some(0), "{row}");
     }
     assert!(report["answer"].as_str().unwrap().contains("Each directory alone"), "{report}");
@@ -117,7 +117,7 @@ fn a_run_writes_more_than_a_small_drive_holds() {
     let Some(output) = on_small_drives(words) else { return };
     assert!(String::from_utf8_lossy(&output.stderr).contains("MB/s written"), "{output:?}");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let rows = report["rows"].as_array().unwrap().iter();
+    let rows = report["rows"].as_array().unwrap().iter().map(|trial| &trial["row"]);
     let bytes = rows.filter(|row| row["arm"] == "server").map(|row| row["bytes"].as_u64().unwrap());
     assert!(bytes.sum::<u64>() > 400 << 20, "{}", report["answer"]);
 }

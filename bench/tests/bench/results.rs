@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use serde_json::Value;
+
 use crate::answers::{answer, bench, folder, measure, stderr};
 use crate::needs;
 
@@ -81,19 +83,36 @@ fn a_page_never_replaces_the_charts_of_another_result_or_program() {
 }
 
 #[test]
-fn sentences_has_every_finding_and_notes_those_after_the_table() {
+fn each_finding_stands_once_also_in_a_result_that_0_6_0_has_saved() {
     let dir = folder();
-    let words = "quick --smoke --rows drive --passes 1 --json --dir . --out result";
-    let output = bench(dir.path(), &words.split(' ').collect::<Vec<_>>());
-    let result: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let words = ["quick", "--rows", "drive", "--passes", "1", "--out", "result"];
+    let mut result = measure(dir.path(), &words);
     let [sentences, notes] =
-        ["sentences", "notes"].map(|name| result["verdict"][name].as_array().expect(name));
-    assert!(!notes.is_empty() && sentences.ends_with(notes), "{}", result["verdict"]);
-    let parts = sentences.iter().map(|it| ["lead", "text"].map(|part| it[part].as_str().unwrap()));
+        ["sentences", "notes"].map(|name| result["verdict"][name].as_array().expect(name).clone());
+    assert!(!notes.is_empty(), "{}", result["verdict"]);
+    let findings = [sentences, notes].concat();
+    let parts = findings.iter().map(|it| ["lead", "text"].map(|part| it[part].as_str().unwrap()));
     assert_eq!(result["answer"], parts.map(|it| it.join(": ")).collect::<Vec<_>>().join(" "));
 
-    let page = || fs::read_to_string(dir.path().join("result/report.html")).expect("a page");
+    let path = |name: &str| dir.path().join("result").join(name);
+    let page = || fs::read_to_string(path("report.html")).expect("a page");
+    let rebuilt = || {
+        assert!(bench(dir.path(), &["report", "result"]).status.success());
+        page()
+    };
     let mentions = page().matches("Machine").count();
-    assert!(bench(dir.path(), &["report", "result"]).status.success());
-    assert_eq!(page().matches("Machine").count(), mentions, "a rebuilt page repeats no note");
+    let current = rebuilt();
+    assert_eq!(current.matches("Machine").count(), mentions, "a rebuilt page repeats no note");
+
+    // That version repeated the notes in `sentences`, and saved the fields of `row` beside `case`.
+    result["verdict"]["sentences"] = findings.into();
+    let flat_line = |trial: &Value| {
+        let mut row = trial["row"].clone();
+        row["case"] = trial["case"].clone();
+        format!("{row}\n")
+    };
+    let lines: String = result["rows"].as_array().unwrap().iter().map(flat_line).collect();
+    fs::write(path("rows.jsonl"), lines).unwrap();
+    fs::write(path("env.json"), result.to_string()).unwrap();
+    assert_eq!(rebuilt(), current);
 }

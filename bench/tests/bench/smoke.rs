@@ -24,6 +24,11 @@ fn quick(extra: &[&str]) -> (Output, tempfile::TempDir) {
     (output, dir)
 }
 
+/// The `row` of each trial.
+fn trial_rows(report: &Value) -> Vec<&Value> {
+    report["rows"].as_array().unwrap().iter().map(|trial| &trial["row"]).collect()
+}
+
 fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
@@ -33,11 +38,11 @@ fn json_holds_every_row_of_both_passes_and_nothing_stays_behind() {
     let (output, dir) = quick(&["--json", "--shards", "1"]);
     assert!(output.status.success(), "{}", stderr(&output));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let rows = report["rows"].as_array().unwrap();
+    let rows = trial_rows(&report);
     assert_eq!(rows.len(), 2 * ROWS);
     let names: HashSet<&str> = rows.iter().map(|row| row["name"].as_str().unwrap()).collect();
     assert_eq!(names.len(), ROWS);
-    for row in rows {
+    for row in &rows {
         assert!(row["bytes"].as_u64().unwrap() > 0, "{row}");
         assert!(row["seconds"].as_f64().unwrap() > 0.0, "{row}");
         assert!(row["accepted"]["bytes_per_s"].as_f64().unwrap() > 0.0, "{row}");
@@ -91,7 +96,7 @@ fn ceilings_alone_start_no_server_and_keep_keeps() {
     let (output, dir) = quick(&["--ceilings", "--passes", "1", "--keep", "--json"]);
     assert!(output.status.success(), "{}", stderr(&output));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let rows = report["rows"].as_array().unwrap();
+    let rows = trial_rows(&report);
     assert!(!rows.is_empty() && rows.iter().all(|row| row["arm"] == "ceiling"), "{rows:?}");
     let kept = std::fs::read_dir(dir.path()).unwrap().next().unwrap().unwrap().path();
     assert!(kept.join("prewritten").is_file());
@@ -103,8 +108,7 @@ fn a_run_keeps_within_the_bytes_that_it_may_write() {
     let (output, _dir) = quick(&["--ceilings", "--rows", "raw", "--max-write", "8MiB", "--json"]);
     assert!(output.status.success(), "{}", stderr(&output));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let written: u64 =
-        report["rows"].as_array().unwrap().iter().filter_map(|row| row["bytes"].as_u64()).sum();
+    let written: u64 = trial_rows(&report).iter().map(|row| row["bytes"].as_u64().unwrap()).sum();
     assert!(written <= 8 << 20, "{written}");
 }
 
@@ -152,12 +156,12 @@ fn ratios_pair_their_rows_and_leave_a_result() {
     let output = ratios(dir.path(), &[&asked[..], &[out.to_str().unwrap()]].concat());
     assert!(output.status.success(), "{}", stderr(&output));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let rows = report["rows"].as_array().unwrap();
+    let rows = trial_rows(&report);
     assert_eq!(rows.len(), 2 * 4, "two works with two rows each, twice");
     // A host stall may cover all of so short a trial.
     let moved = |row: &Value| row["bytes"].as_u64().unwrap() > 0;
     let has_moved = |row: &Value| rows.iter().any(|it| it["name"] == row["name"] && moved(it));
-    assert!(rows.iter().all(has_moved), "{rows:?}");
+    assert!(rows.iter().copied().all(has_moved), "{rows:?}");
     assert_eq!(report["answers"].as_array().unwrap().len(), 2);
     assert_eq!(report["answers"][0]["verdict"], "not-resolved", "two rounds resolve nothing");
     let lines = std::fs::read_to_string(out.join("rows.jsonl")).unwrap();

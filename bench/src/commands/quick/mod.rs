@@ -180,10 +180,9 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
     let bytes: u64 = run.trials.iter().filter_map(|trial| trial.row.device_written).sum();
     let (span, hardware) = (run.experiment.plan.cases[0].span, peaks.rows[0].load.hardware);
     let budget = json!({
-        "seconds_per_row": span.seconds,
-        "small_bytes": span.bytes_max, "medium_bytes": span.bytes_max,
-        "large_bytes": span.bytes_max, "prewritten_bytes": hardware.job_files(1),
-        "fetch_range_bytes": hardware.hot_log(1), "total_bytes": bytes, "scale": 1.0,
+        "seconds_per_row": span.seconds, "trial_bytes": span.bytes_max,
+        "prewritten_bytes": hardware.job_files(1), "fetch_range_bytes": hardware.hot_log(1),
+        "total_bytes": bytes,
     });
     let mut settings = json!(QuickArgs { max_write: Some(peaks.write_limit), ..flags.clone() });
     settings["dir"] = json!(flags.common.dir.first().map(|dir| dir.display().to_string()));
@@ -192,5 +191,5 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
         "usual_sentinel_us": median(&mut flushes),
     });
     let details = json!({ "peaks": verdict.rows });
-    CommandOutput { report, details, more, has_flat_rows: true, files: Vec::new() }
+    CommandOutput { report, details, more, files: Vec::new() }
 }

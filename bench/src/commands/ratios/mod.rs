@@ -121,17 +121,11 @@ fn output(flags: &RatiosArgs, checks: &[&RatioCheck], run: &RunResults<'_>) -> C
     let writes: u64 = rows.iter().filter_map(|row| row.device_written).sum();
     let blocks = rows.iter().map(|row| row.block).max().unwrap_or(0);
     let budget = json!({
-        "seconds": flags.seconds, "rounds": blocks, "rounds_max": blocks, "log_bytes": BYTES_MAX,
-        "prewritten_bytes": BYTES_MAX, "total_bytes": writes, "scale": 1.0,
+        "seconds": flags.seconds, "rounds": blocks, "trial_bytes": BYTES_MAX, "total_bytes": writes,
     });
     let label = if screening { "screening" } else { "measured" };
     let more = json!({ "label": label, "settings": flags, "budget": budget, "answers": outcomes });
-    CommandOutput {
-        report: report::build(&outcomes, run),
-        more,
-        has_flat_rows: true,
-        ..CommandOutput::default()
-    }
+    CommandOutput { report: report::build(&outcomes, run), more, ..CommandOutput::default() }
 }
 
 /// The text for `--list`: the works with their targets.
