@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +27,14 @@ pub struct PayloadFile {
 impl PayloadFile {
     pub fn read(path: PathBuf) -> Result<Self, String> {
         let lines = read_lines(&path).map_err(|error| error.to_string())?;
-        Ok(Self::of(path, &lines))
+        let file = Self::of(path, &lines);
+        if file.is_text && lines.iter().any(|line| line.contains(&b'\r')) {
+            // The command line is parsed twice.
+            static WARNING: Once = Once::new();
+            let why = "only LF ends a line, so its CRs stay in the values";
+            WARNING.call_once(|| note!("warning: --payload-file {}: {why}", file.path.display()));
+        }
+        Ok(file)
     }
 
     fn of(path: PathBuf, lines: &[Vec<u8>]) -> Self {
