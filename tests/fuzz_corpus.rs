@@ -364,7 +364,7 @@ fn kafka_frames() -> Seeds {
             seeds.add(&[&request[4..]]);
         }
     }
-    for request in golden_frames::extra().map(|pair| pair.0).chain(fuzz::consumers::seeds()) {
+    for request in fuzz::consumers::seeds() {
         seeds.add(&[&request[4..]]);
     }
     for version in [4, 13] {

@@ -3,15 +3,15 @@
 //! afterwards.
 
 use ringlog_engine::io::sim::World;
+use ringlog_kafka::RequestHead;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ExtraHead, message};
 
-use super::kafka_frames::extra_frame;
+use super::kafka_frames::frame;
 use super::server::Server;
 
 /// A full heartbeat of a static member that owns nothing.
 pub fn heartbeat(group: &str, member: &str, member_epoch: i32) -> Vec<u8> {
-    let request = message!(ConsumerGroupHeartbeatRequest {
+    let request = ConsumerGroupHeartbeatRequest {
         group_id: group.into(),
         member_id: member.into(),
         member_epoch,
@@ -19,8 +19,9 @@ pub fn heartbeat(group: &str, member: &str, member_epoch: i32) -> Vec<u8> {
         rebalance_timeout_ms: 1000,
         subscribed_topic_regex: Some("t.*".into()),
         topic_partitions: Some(Vec::new()),
-    });
-    extra_frame(1, request).0
+        ..Default::default()
+    };
+    frame(1, request, &[])
 }
 
 /// Lets two members join a group.
@@ -30,7 +31,7 @@ pub fn join(server: &mut Server, group: &str) {
     }
 }
 
-pub fn run(head: ExtraHead, input: &[u8]) {
+pub fn run(head: RequestHead, input: &[u8]) {
     let mut server = Server::start(&World::new(0)).expect("a new data directory");
     let (name, num_partitions, replication_factor) = ("t".into(), 2, 1);
     let topic = CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };

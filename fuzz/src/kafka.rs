@@ -3,7 +3,7 @@
 //! the frame, and whatever it answers must be a response to that request. Requests
 //! about transactions also reach a coordinator: see `transactions.rs` and `consumers.rs`.
 
-use ringlog_kafka::{ApiKey, ITEMS_MAX, ParsedExtraRequest, ParsedRequest, Request};
+use ringlog_kafka::{ApiKey, ParsedRequest, Request};
 
 use super::kafka_frames::produce;
 use super::shard::{Setup, SimShard, batch};
@@ -12,9 +12,6 @@ pub fn run(bytes: &[u8]) {
     let frame = [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
     let _ = ringlog_kafka::stored::GroupRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
     let _ = ringlog_kafka::stored::TransactionRecord::parse(bytes, Some(&bytes[bytes.len() / 2..]));
-    if let Some(Ok(extra)) = ParsedExtraRequest::read(&frame, ITEMS_MAX) {
-        return super::consumers::run(extra.head, &frame);
-    }
     let Ok(ParsedRequest { head, client_id, request }) = ParsedRequest::read(&frame) else {
         return;
     };
@@ -24,6 +21,9 @@ pub fn run(bytes: &[u8]) {
     // Batches may lie elsewhere in the second frame.
     assert!(again == request || head.api == ApiKey::Produce);
 
+    if head.api.is_consumer_protocol() || head.api == ApiKey::AlterPartitionReassignments {
+        return super::consumers::run(head, &frame);
+    }
     let has_id = matches!(&request, Request::Produce(one) if one.transactional_id.is_some());
     if has_id || request.is_for_coordinator() && !head.api.is_about_groups() {
         return super::transactions::run(head, &frame);

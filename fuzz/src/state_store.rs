@@ -15,7 +15,7 @@ use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::*;
 use ringlog_kafka::stored_consumers::*;
-use ringlog_kafka::{Code, ITEMS_MAX, message};
+use ringlog_kafka::{Code, ITEMS_MAX};
 use ringlog_wire::types::Micros;
 use uuid::Uuid;
 
@@ -256,22 +256,27 @@ fn group_part(members: usize, number: i32, timestamp: i64) -> (u8, Vec<u8>) {
 fn consumer_parts(number: i32, assignment_timestamp: i64) -> Vec<(u8, Vec<u8>)> {
     use ConsumerGroupRecord::*;
     let (topic_id, partitions) = (ID.into_bytes(), vec![0, number]);
-    let held = vec![message!(StoredAssignedTopic { topic_id, partitions: partitions.clone() })];
-    let topic_partitions = vec![message!(TopicIdPartitions { topic_id, partitions })];
-    let target = message!(ConsumerAssignment { topic_partitions });
-    let assignment = message!(StoredAssignment {
+    let held = vec![StoredAssignedTopic {
+        topic_id,
+        partitions: partitions.clone(),
+        ..Default::default()
+    }];
+    let topic_partitions = vec![TopicIdPartitions { topic_id, partitions }];
+    let target = ConsumerAssignment { topic_partitions };
+    let assignment = StoredAssignment {
         member_epoch: number,
         assigned_partitions: held.clone(),
-        partitions_pending_revocation: held
-    });
-    let member = message!(StoredConsumer {
+        partitions_pending_revocation: held,
+        ..Default::default()
+    };
+    let member = StoredConsumer {
         instance_id: Some("b".into()),
         subscribed_topic_names: vec!["t".into()],
-        rebalance_timeout_ms: number
-    });
-    let target_epoch =
-        message!(StoredTargetEpoch { assignment_epoch: number, assignment_timestamp });
-    let epoch = message!(StoredGroupEpoch { epoch: number });
+        rebalance_timeout_ms: number,
+        ..Default::default()
+    };
+    let target_epoch = StoredTargetEpoch { assignment_epoch: number, assignment_timestamp };
+    let epoch = StoredGroupEpoch { epoch: number, ..Default::default() };
     let mut records = vec![Epoch(Some(epoch)), TargetEpoch(Some(target_epoch))];
     for id in ["a", "c"] {
         records.push(Member(id.into(), Some(member.clone())));

@@ -2,6 +2,9 @@
 //!
 //! The ranges are those of Kafka 4.4, lower ends included. Clients are tested against exactly
 //! these, and several of them guess a broker's features from single versions.
+//!
+//! A new API begins as a row of the table at the end of this file, with its fields in `messages/`.
+//! The compiler then asks for the right that it needs. The `is_about_` lists route it to a thread.
 
 use std::ops::RangeInclusive;
 
@@ -18,6 +21,12 @@ impl ApiKey {
         matches!(self, JoinGroup | SyncGroup | Heartbeat | LeaveGroup)
             || matches!(self, OffsetCommit | OffsetFetch | OffsetDelete)
             || matches!(self, DescribeGroups | ListGroups | DeleteGroups)
+            || self.is_consumer_protocol()
+    }
+
+    /// True for the requests of the newer protocol for groups (KIP-848).
+    pub fn is_consumer_protocol(self) -> bool {
+        matches!(self, ApiKey::ConsumerGroupHeartbeat | ApiKey::ConsumerGroupDescribe)
     }
 
     /// True for the requests that only transactions have. InitProducerId is not among them.
@@ -47,54 +56,50 @@ impl Request {
 
 macro_rules! apis {
     (
-        $(#[$attribute:meta])* $keys:ident, $requests:ident, $responses:ident, $typed:ident:
         $($api:ident = $key:literal, $versions:expr, $flexible:expr, $ask:ident, $answer:ident;)+
     ) => {
         #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-        $(#[$attribute])*
-        pub enum $keys { $($api = $key,)+ }
+        pub enum ApiKey { $($api = $key,)+ }
 
         #[derive(Clone, Debug, PartialEq, Eq)]
-        $(#[$attribute])*
-        pub enum $requests { $($api($ask),)+ }
+        pub enum Request { $($api($ask),)+ }
 
         #[derive(Clone, Debug, PartialEq, Eq)]
-        $(#[$attribute])*
-        pub enum $responses { $($api($answer),)+ }
+        pub enum Response { $($api($answer),)+ }
 
-        impl $keys {
-            pub const ALL: &[$keys] = &[$($keys::$api,)+];
+        impl ApiKey {
+            pub const ALL: &[ApiKey] = &[$(ApiKey::$api,)+];
 
-            pub fn from_wire(key: i16) -> Option<$keys> {
-                match key { $($key => Some($keys::$api),)+ _ => None }
+            pub fn from_wire(key: i16) -> Option<ApiKey> {
+                match key { $($key => Some(ApiKey::$api),)+ _ => None }
             }
 
             pub fn versions(self) -> RangeInclusive<i16> {
-                match self { $($keys::$api => $versions,)+ }
+                match self { $(ApiKey::$api => $versions,)+ }
             }
 
             pub(crate) fn flexible_from(self) -> i16 {
-                match self { $($keys::$api => $flexible,)+ }
+                match self { $(ApiKey::$api => $flexible,)+ }
             }
         }
 
-        impl $requests {
-            pub(crate) fn api(&self) -> $keys {
-                match self { $($requests::$api(_) => $keys::$api,)+ }
+        impl Request {
+            pub(crate) fn api(&self) -> ApiKey {
+                match self { $(Request::$api(_) => ApiKey::$api,)+ }
             }
         }
 
-        bodies!($keys, $requests: $($api $ask)+);
-        bodies!($keys, $responses: $($api $answer)+);
+        bodies!(Request: $($api $ask)+);
+        bodies!(Response: $($api $answer)+);
 
         /// A request, with its API and the type of its response.
-        pub trait $typed: Into<$requests> {
-            const API: $keys;
-            type Response: TryFrom<$responses>;
+        pub trait ApiRequest: Into<Request> {
+            const API: ApiKey;
+            type Response: TryFrom<Response>;
         }
 
-        $(impl $typed for $ask {
-            const API: $keys = $keys::$api;
+        $(impl ApiRequest for $ask {
+            const API: ApiKey = ApiKey::$api;
             type Response = $answer;
         })+
     };
@@ -102,12 +107,12 @@ macro_rules! apis {
 
 /// Implements the conversions between [`Request`] or [`Response`] and their messages.
 macro_rules! bodies {
-    ($keys:ident, $any:ident: $($api:ident $message:ident)+) => {
+    ($any:ident: $($api:ident $message:ident)+) => {
         impl $any {
-            pub(crate) fn read(api: $keys, from: &mut Reader<'_>) -> Result<$any, Malformed> {
+            pub(crate) fn read(api: ApiKey, from: &mut Reader<'_>) -> Result<$any, Malformed> {
                 // Inlined into one function, all parsers take much longer to compile.
                 let read: fn(&mut Reader<'_>) -> Result<$any, Malformed> = match api {
-                    $($keys::$api => |from| $message::read(from).map($any::$api),)+
+                    $(ApiKey::$api => |from| $message::read(from).map($any::$api),)+
                 };
                 read(from)
             }
@@ -135,7 +140,6 @@ macro_rules! bodies {
 
 // Each line has the name, the key, the versions, the first flexible version, and the two messages.
 apis! {
-    ApiKey, Request, Response, ApiRequest:
     Produce = 0, 3..=13, 9, ProduceRequest, ProduceResponse;
     Fetch = 1, 4..=18, 12, FetchRequest, FetchResponse;
     ListOffsets = 2, 1..=11, 6, ListOffsetsRequest, ListOffsetsResponse;
@@ -173,6 +177,8 @@ apis! {
     ElectLeaders = 43, 0..=2, 2, ElectLeadersRequest, ElectLeadersResponse;
     IncrementalAlterConfigs = 44, 0..=1, 1,
         IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse;
+    AlterPartitionReassignments = 45, 0..=1, 0,
+        AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse;
     ListPartitionReassignments = 46, 0..=0, 0,
         ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
     OffsetDelete = 47, 0..=0, NEVER, OffsetDeleteRequest, OffsetDeleteResponse;
@@ -181,25 +187,17 @@ apis! {
         DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse;
     AlterUserScramCredentials = 51, 0..=0, 0,
         AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse;
+    DescribeQuorum = 55, 0..=2, 0, DescribeQuorumRequest, DescribeQuorumResponse;
     DescribeCluster = 60, 0..=2, 0, DescribeClusterRequest, DescribeClusterResponse;
     DescribeProducers = 61, 0..=0, 0, DescribeProducersRequest, DescribeProducersResponse;
     DescribeTransactions = 65, 0..=0, 0, DescribeTransactionsRequest, DescribeTransactionsResponse;
     ListTransactions = 66, 0..=2, 0, ListTransactionsRequest, ListTransactionsResponse;
-    ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;
-    DescribeTopicPartitions = 75, 0..=0, 0,
-        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
-}
-
-// New APIs belong here, because the enums above are released and exhaustive.
-apis! {
-    #[non_exhaustive]
-    ExtraApi, ExtraRequest, ExtraResponse, ExtraApiRequest:
-    AlterPartitionReassignments = 45, 0..=1, 0,
-        AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse;
-    DescribeQuorum = 55, 0..=2, 0, DescribeQuorumRequest, DescribeQuorumResponse;
     ConsumerGroupHeartbeat = 68, 0..=1, 0,
         ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse;
     ConsumerGroupDescribe = 69, 0..=1, 0,
         ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse;
+    ListConfigResources = 74, 0..=1, 0, ListConfigResourcesRequest, ListConfigResourcesResponse;
+    DescribeTopicPartitions = 75, 0..=0, 0,
+        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
     ShareGroupHeartbeat = 76, 1..=1, 0, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse;
 }

@@ -57,7 +57,11 @@ impl ParsedRequest {
 
 /// Reads a request's length prefix and header. Returns the head and the client id.
 pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String), RequestError> {
-    let RawHeader { key, version, correlation, client_id } = RawHeader::read(from)?;
+    from.field::<i32>("the length")?;
+    let (key, version) = (from.field("the API key")?, from.field("the version")?);
+    let correlation = from.field("the correlation id")?;
+    // The client id has a two-byte length even in flexible versions.
+    let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
     let Some(api) = ApiKey::from_wire(key) else {
         return Err(RequestError::Api { key, client_id });
     };
@@ -67,27 +71,6 @@ pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String)
     }
     head.request_layout().skip_tags(from)?;
     Ok((head, client_id))
-}
-
-/// The fields that the request headers of all APIs begin with.
-pub(crate) struct RawHeader {
-    pub key: i16,
-    pub version: i16,
-    pub correlation: i32,
-    pub client_id: String,
-}
-
-impl RawHeader {
-    pub fn read(from: &mut Reader<'_>) -> Result<RawHeader, Malformed> {
-        from.field::<i32>("the length")?;
-        Ok(RawHeader {
-            key: from.field("the API key")?,
-            version: from.field("the version")?,
-            correlation: from.field("the correlation id")?,
-            // The client id has a two-byte length even in flexible versions.
-            client_id: from.field::<Option<String>>("the client id")?.unwrap_or_default(),
-        })
-    }
 }
 
 impl RequestHead {

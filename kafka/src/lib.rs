@@ -16,7 +16,6 @@ mod table;
 
 mod api;
 mod code;
-mod extra;
 mod fetch_writer;
 mod field;
 mod flat_produce;
@@ -30,9 +29,7 @@ pub mod stored;
 pub mod stored_consumers;
 
 pub use api::{ApiKey, ApiRequest, Request, Response};
-pub use api::{ExtraApi, ExtraApiRequest, ExtraRequest, ExtraResponse};
 pub use code::Code;
-pub use extra::{ExtraHead, ParsedExtraRequest};
 pub use fetch_writer::{FetchResponseWriter, IdlePartition};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
 pub use flat_produce::{FlatProduceRequest, FlatProduceResponse};

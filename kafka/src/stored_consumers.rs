@@ -6,13 +6,11 @@ use crate::messages::{ConsumerAssignment, JoinGroupRequestProtocol};
 use crate::{Malformed, TopicId};
 
 table! {
-    #[non_exhaustive]
     StoredGroupEpoch {
         epoch: i32,
         metadata_hash: i64 [0.., tag 0],
     }
     /// A broker takes a member for a classic one unless `classic` is written as null.
-    #[non_exhaustive]
     StoredConsumer {
         instance_id: Option<String>,
         rack_id: Option<String>,
@@ -24,18 +22,15 @@ table! {
         server_assignor: Option<String>,
         classic: Option<StoredClassicConsumer> [0.., tag 0] = Some(Default::default()),
     }
-    #[non_exhaustive]
     StoredClassicConsumer {
         session_timeout_ms: i32,
         supported_protocols: Vec<JoinGroupRequestProtocol>,
     }
-    #[non_exhaustive]
     StoredTargetEpoch {
         assignment_epoch: i32,
         assignment_timestamp: i64 [0.., tag 0],
     }
     /// `state` is 0 for a stable member, 1 while it revokes partitions, and 2 while it awaits some.
-    #[non_exhaustive]
     StoredAssignment {
         member_epoch: i32,
         previous_member_epoch: i32,
@@ -43,29 +38,24 @@ table! {
         assigned_partitions: Vec<StoredAssignedTopic>,
         partitions_pending_revocation: Vec<StoredAssignedTopic>,
     }
-    #[non_exhaustive]
     StoredAssignedTopic {
         topic_id: TopicId,
         partitions: Vec<i32>,
         assignment_epochs: Option<Vec<i32>> [0.., tag 0] = Some(Vec::new()),
     }
-    #[non_exhaustive]
     StoredSubscribedTopics {
         topics: Vec<StoredSubscribedTopic>,
     }
-    #[non_exhaustive]
     StoredSubscribedTopic {
         topic_id: TopicId,
         topic_name: String,
         num_partitions: i32,
         partition_metadata: Vec<StoredRacks>,
     }
-    #[non_exhaustive]
     StoredRacks {
         partition: i32,
         racks: Vec<String>,
     }
-    #[non_exhaustive]
     StoredMatches {
         topics: Vec<String>,
         version: i64,
@@ -77,7 +67,6 @@ nullable!(StoredClassicConsumer, 0);
 
 /// One record, without the name of its group. `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ConsumerGroupRecord {
     Epoch(Option<StoredGroupEpoch>),
     /// A cache that brokers before Kafka 4.1 wrote.

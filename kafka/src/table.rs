@@ -69,16 +69,3 @@ macro_rules! nullable {
         }
     };
 }
-
-/// A struct expression for a non-exhaustive message. Omitted fields have their defaults.
-#[macro_export]
-macro_rules! message {
-    ($name:ident { $($field:ident $(: $value:expr)?),+ $(,)? }) => {{
-        let mut message = $name::default();
-        $(message.$field = $crate::message!(@first $($value,)? $field);)+
-        message
-    }};
-    (@first $first:expr $(, $rest:expr)?) => {
-        $first
-    };
-}

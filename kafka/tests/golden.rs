@@ -1,7 +1,7 @@
 //! Checks the codec against `frames.txt`, which Kafka's own Java classes wrote.
 
 use ringlog_kafka::messages::DeleteGroupsRequest;
-use ringlog_kafka::{ApiKey, ExtraApi, ITEMS_MAX, ParsedExtraRequest, ParsedRequest, RequestHead};
+use ringlog_kafka::{ApiKey, ITEMS_MAX, ParsedRequest, RequestHead};
 
 mod frames;
 
@@ -21,31 +21,11 @@ fn every_frame_is_read_into_the_right_fields_and_written_as_kafka_writes_it() {
         assert_eq!(head.request(&client_id, &request).filled_from(&asked), asked, "{head:?}");
         let response = head.read_response(&answered).unwrap();
         assert_eq!(head.respond(&response).filled_from(&answered), answered, "{head:?}");
-        checked += check_fields(&format!("{request:?} {response:?}"));
+        let fields = check_fields(&format!("{request:?} {response:?}"));
+        assert!(fields > 0, "{head:?}");
+        checked += fields;
     }
-    assert!(checked > 2000, "only {checked} fields were checked");
-}
-
-#[test]
-fn the_extra_apis_have_kafkas_versions_and_fields_too() {
-    let mut ours =
-        ExtraApi::ALL.iter().flat_map(|api| api.versions().map(|version| (*api, version)));
-    for (asked, answered) in frames::extra() {
-        let read = |len| ParsedExtraRequest::read(&asked[..len], ITEMS_MAX)?.ok();
-        let ParsedExtraRequest { head, client_id, request, .. } = read(asked.len()).unwrap();
-        assert_eq!(ours.next(), Some((head.api, head.version)));
-        assert_eq!(head.request(&client_id, &request), asked, "{head:?}");
-        let response = head.read_response(&answered).unwrap();
-        assert_eq!(head.respond(&response), answered, "{head:?}");
-        let fields_min = match head.api {
-            ExtraApi::AlterPartitionReassignments => 11,
-            ExtraApi::ShareGroupHeartbeat => 12,
-            _ => 13,
-        };
-        assert!(check_fields(&format!("{request:?} {response:?}")) >= fields_min, "{head:?}");
-        assert_eq!((0..asked.len()).find_map(read), None);
-    }
-    assert_eq!(ours.next(), None);
+    assert!(checked > 2120, "only {checked} fields were checked");
 }
 
 /// Checks that each number and string in a debug text is the one that belongs to its field's name.

@@ -11,7 +11,7 @@ use ringlog_kafka::consumer::Subscription;
 use ringlog_kafka::messages::*;
 
 use super::run;
-use super::support::kafka::{extra_frame, frame, response};
+use super::support::kafka::{frame, response};
 use super::support::member::Member;
 use super::support::ports::ReservedPorts;
 use super::support::process::Server;
@@ -57,8 +57,8 @@ fn join_classic(kafka: &str) -> (String, i32) {
 
 /// The same under the consumer protocol.
 fn join_consumer(kafka: &str) -> (String, i32) {
-    let (request, decode) = extra_frame(1, Member::new("g", "m", &["t"]).full());
-    ("m".into(), decode(&call(kafka, &request)).member_epoch)
+    let request = frame(1, Member::new("g", "m", &["t"]).full(), &[]);
+    ("m".into(), response::<ConsumerGroupHeartbeatRequest>(1, &call(kafka, &request)).member_epoch)
 }
 
 fn commit(kafka: &str, (member_id, generation): (String, i32), partition_index: i32) {

@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use ringlog_kafka::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
-use ringlog_kafka::{Code, ExtraHead};
+use ringlog_kafka::{ApiKey, Code, RequestHead};
 
 use crate::data_dirs::compare;
 use crate::features::unpacked;
@@ -36,15 +36,16 @@ fn members_continue(version: &str) {
 
 /// Sends a heartbeat that says that nothing has changed. Returns its result and the new epoch.
 fn heartbeat(address: &str, member: &str, member_epoch: i32) -> (Code, i32) {
-    let request = ringlog_kafka::message!(ConsumerGroupHeartbeatRequest {
+    let request = ConsumerGroupHeartbeatRequest {
         group_id: "billing".into(),
         member_id: member.into(),
         member_epoch,
-    });
+        ..Default::default()
+    };
     let request = request.into();
-    let head = ExtraHead::new(&request, 1, 0);
+    let head = RequestHead { api: ApiKey::ConsumerGroupHeartbeat, version: 1, correlation: 0 };
     let mut socket = TcpStream::connect(address).expect("connects");
-    socket.write_all(&head.request("recorder", &request)).expect("sent");
+    socket.write_all(&head.request("recorder", &request).bytes).expect("sent");
     let mut frame = vec![0; 4];
     socket.read_exact(&mut frame).expect("a length");
     let len = u32::from_be_bytes(frame[..].try_into().expect("four bytes"));

@@ -11,7 +11,7 @@ use ringlog_kafka::{Code, TopicId};
 use ringlog_wire::protocol::topics::{CreateRequest, DeleteRequest};
 use ringlog_wire::types::ShardId;
 
-use crate::support::kafka::{extra_frame, reassignment};
+use crate::support::kafka::{frame, reassignment, response};
 use crate::support::simulated::{Connection, Crashed, Options, Server};
 
 /// The last shard of each partition, and the highest epoch, as clients may have seen them.
@@ -63,7 +63,9 @@ fn prepare(seed: u64) -> (World, Server, SeenLeaders) {
 
 fn move_first_partition(server: &mut Server) -> Result<(), Crashed> {
     let other_broker = 2 - i32::from(server.partition("t", 0).unwrap().shard.0);
-    let (frame, decode) = extra_frame(1, reassignment(("t", 0), Some(&[other_broker])));
+    let frame = frame(1, reassignment(("t", 0), Some(&[other_broker])), &[]);
+    let decode =
+        |it: &[u8]| response::<ringlog_kafka::messages::AlterPartitionReassignmentsRequest>(1, it);
     let mut connection = Connection::open(&server.world, server.listeners[0].kafka.unwrap());
     connection.send(&frame);
     loop {

@@ -3,7 +3,7 @@
 use ringlog_engine::format::batch::{Attributes, Codec};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiRequest, ExtraApiRequest, ExtraHead, RecordsRange, RequestHead, message};
+use ringlog_kafka::{ApiRequest, RecordsRange, RequestHead};
 
 /// A request frame. `batches` has the bytes that the request's records point into.
 pub fn frame<R: ApiRequest>(version: i16, request: R, batches: &[u8]) -> Vec<u8> {
@@ -12,17 +12,6 @@ pub fn frame<R: ApiRequest>(version: i16, request: R, batches: &[u8]) -> Vec<u8>
 
 pub fn response<R: ApiRequest>(version: i16, frame: &[u8]) -> R::Response {
     head::<R>(version).read_response(frame).unwrap().try_into().ok().unwrap()
-}
-
-/// The frame of a request of a newer API, and the decoder of its response.
-pub fn extra_frame<R: ExtraApiRequest>(
-    version: i16,
-    request: R,
-) -> (Vec<u8>, impl Fn(&[u8]) -> R::Response) {
-    let request = request.into();
-    let head = ExtraHead::new(&request, version, 100 + R::API as i32);
-    let decode = move |frame: &[u8]| head.read_response(frame).unwrap().try_into().ok().unwrap();
-    (head.request("test", &request), decode)
 }
 
 /// Each API has its own correlation id, so that reordered responses are detected.
@@ -91,7 +80,7 @@ pub fn reassignment(
     replicas: Option<&[i32]>,
 ) -> AlterPartitionReassignmentsRequest {
     let replicas = replicas.map(Vec::from);
-    let partitions = vec![message!(ReassignablePartition { partition_index, replicas })];
-    let topics = vec![message!(ReassignableTopic { name: topic.into(), partitions })];
-    message!(AlterPartitionReassignmentsRequest { topics })
+    let partitions = vec![ReassignablePartition { partition_index, replicas }];
+    let topics = vec![ReassignableTopic { name: topic.into(), partitions }];
+    AlterPartitionReassignmentsRequest { topics, ..Default::default() }
 }

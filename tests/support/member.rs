@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, TopicId, message};
+use ringlog_kafka::{Code, TopicId};
 
 #[derive(Clone, Debug)]
 pub struct Member {
@@ -16,12 +16,13 @@ pub struct Member {
 
 impl Member {
     pub fn new(group: &str, id: &str, topics: &[&str]) -> Member {
-        let settings = message!(ConsumerGroupHeartbeatRequest {
+        let settings = ConsumerGroupHeartbeatRequest {
             group_id: group.into(),
             member_id: id.into(),
             rebalance_timeout_ms: 3_600_000,
             subscribed_topic_names: Some(topics.iter().map(|name| name.to_string()).collect()),
-        });
+            ..Default::default()
+        };
         Member { settings, owned: BTreeSet::new(), assigned: BTreeSet::new() }
     }
 
@@ -30,8 +31,7 @@ impl Member {
     }
 
     pub fn full(&self) -> ConsumerGroupHeartbeatRequest {
-        let topic =
-            |&(topic_id, index)| message!(TopicIdPartitions { topic_id, partitions: vec![index] });
+        let topic = |&(topic_id, index)| TopicIdPartitions { topic_id, partitions: vec![index] };
         let mut request = self.settings.clone();
         request.topic_partitions = Some(self.owned.iter().map(topic).collect());
         request
@@ -41,7 +41,7 @@ impl Member {
     pub fn bare(&self) -> ConsumerGroupHeartbeatRequest {
         let ConsumerGroupHeartbeatRequest { group_id, member_id, .. } = self.settings.clone();
         let member_epoch = self.epoch();
-        message!(ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch })
+        ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }
     }
 
     /// Takes new partitions at once. It keeps its surplus until [`Member::revoke`].

@@ -29,7 +29,7 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::flush::FlushMethod;
 use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
-use crate::shard::coordinator::call::{Call, ExtraCall, ReturnAddress};
+use crate::shard::coordinator::call::{Call, ReturnAddress};
 use crate::shard::coordinator::groups_mailbox::GroupsMailbox;
 use crate::shard::coordinator::reply::CallReply;
 use crate::shard::counters::ShardCounters;
@@ -179,8 +179,6 @@ pub enum ControlRequest {
     OffsetsDeleted(Vec<[u8; 16]>),
     /// A request that a shard forwards for a client that does not have all rights.
     Limited { request: Box<FromShard>, rights: Rights },
-    /// A reassignment, or a request for the coordinator from a shard that lacks its mailbox.
-    Extra { call: Box<ExtraCall>, rights: Rights },
     /// All shards have applied the change that this response acks.
     Respond(ReturnAddress, CallReply),
     /// All counters of a shard. They precede its [`FromShard::Snapshot`].

@@ -121,7 +121,7 @@ use work::{Offload, QUOTA_NS, WorkBudget};
 
 pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
-pub use coordinator::call::{AnyCall, ExtraCall, ReturnAddress};
+pub use coordinator::call::ReturnAddress;
 pub use coordinator::groups_mailbox;
 pub use coordinator::reply::CallReply;
 pub use drives::DriveSetup;

@@ -4,7 +4,6 @@ use crate::{Code, TopicId};
 
 table! {
     /// A null field, or a timeout of -1, is unchanged since the member's last heartbeat.
-    #[non_exhaustive]
     ConsumerGroupHeartbeatRequest {
         group_id: String,
         member_id: String,
@@ -17,12 +16,10 @@ table! {
         server_assignor: Option<String>,
         topic_partitions: Option<Vec<TopicIdPartitions>>,
     }
-    #[non_exhaustive]
     TopicIdPartitions {
         topic_id: TopicId,
         partitions: Vec<i32>,
     }
-    #[non_exhaustive]
     ConsumerGroupHeartbeatResponse {
         throttle_time_ms: i32,
         error_code: Code,
@@ -32,7 +29,6 @@ table! {
         heartbeat_interval_ms: i32,
         assignment: Option<ConsumerAssignment>,
     }
-    #[non_exhaustive]
     ConsumerAssignment {
         topic_partitions: Vec<TopicIdPartitions>,
     }
@@ -41,17 +37,14 @@ table! {
 nullable!(ConsumerAssignment, -1);
 
 table! {
-    #[non_exhaustive]
     ConsumerGroupDescribeRequest {
         group_ids: Vec<String>,
         include_authorized_operations: bool,
     }
-    #[non_exhaustive]
     ConsumerGroupDescribeResponse {
         throttle_time_ms: i32,
         groups: Vec<DescribedConsumerGroup>,
     }
-    #[non_exhaustive]
     DescribedConsumerGroup {
         error_code: Code,
         error_message: Option<String>,
@@ -63,7 +56,6 @@ table! {
         members: Vec<DescribedConsumer>,
         authorized_operations: i32 = i32::MIN,
     }
-    #[non_exhaustive]
     DescribedConsumer {
         member_id: String,
         instance_id: Option<String>,
@@ -77,11 +69,9 @@ table! {
         target_assignment: DescribedAssignment,
         member_type: i8 [1..] = -1,
     }
-    #[non_exhaustive]
     DescribedAssignment {
         topic_partitions: Vec<DescribedAssignedTopic>,
     }
-    #[non_exhaustive]
     DescribedAssignedTopic {
         topic_id: TopicId,
         topic_name: String,

@@ -2,7 +2,7 @@
 //!
 //! A line is `name: type [versions, tag N] = default`. Without a range, the field is in all
 //! versions. Outside its range it is not written, and reads as its default. `Option` means
-//! nullable. [`message!`] builds the messages that are non-exhaustive.
+//! nullable.
 
 mod admin;
 mod cluster;

@@ -4,7 +4,6 @@ use super::consumer_groups::ConsumerAssignment;
 use crate::Code;
 
 table! {
-    #[non_exhaustive]
     ShareGroupHeartbeatRequest {
         group_id: String,
         member_id: String,
@@ -12,7 +11,6 @@ table! {
         rack_id: Option<String>,
         subscribed_topic_names: Option<Vec<String>>,
     }
-    #[non_exhaustive]
     ShareGroupHeartbeatResponse {
         throttle_time_ms: i32,
         error_code: Code,

@@ -1,18 +1,7 @@
 //! Reads `frames.txt`. The tests of the server use these frames, too.
 
-use ringlog_kafka::ExtraApi;
-
 /// A request and a response of each `ApiKey` in each version.
 pub fn all() -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-    pairs().filter(|(request, _)| ExtraApi::from_wire(request[5].into()).is_none())
-}
-
-/// The same for each `ExtraApi`.
-pub fn extra() -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-    pairs().filter(|(request, _)| ExtraApi::from_wire(request[5].into()).is_some())
-}
-
-fn pairs() -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
     include_str!("../frames.txt").lines().skip(1).map(|line| {
         let mut frames = line.split(' ').skip(2).map(unhex);
         (frames.next().unwrap(), frames.next().unwrap())

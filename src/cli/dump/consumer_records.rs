@@ -26,7 +26,6 @@ pub(super) fn decode(
         Record::Matches(pattern, value) => {
             (("regularExpression", leaf(pattern)), value.map(matches))
         }
-        _ => return Err(DecodeFault::UnknownType),
     };
     Ok(RecordFields { key: object([("groupId", leaf(group)), name]), value })
 }

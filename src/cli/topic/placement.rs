@@ -4,7 +4,7 @@
 use clap::Args;
 use ringlog_client::blocking::Client;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiKey, Code, ExtraHead, ExtraResponse, RequestHead, Response, message};
+use ringlog_kafka::{ApiKey, Code, RequestHead, Response};
 
 use super::call_creating;
 use crate::cli::Failure;
@@ -39,15 +39,15 @@ pub(super) struct MoveArgs {
 pub(super) fn reassign(args: &MoveArgs) -> Result<(), Failure> {
     let MoveArgs { name, partition, shard, .. } = args;
     let client = args.server.connect()?;
-    let partitions = vec![message!(ReassignablePartition {
+    let partitions = vec![ReassignablePartition {
         partition_index: partition.cast_signed(),
         replicas: shard.map(|shard| vec![shard.into()]),
-    })];
-    let topics = vec![message!(ReassignableTopic { name: name.clone(), partitions })];
-    let request = message!(AlterPartitionReassignmentsRequest { topics }).into();
-    let head = ExtraHead::new(&request, 0, 0);
-    let frame = call(&client, &head.request("ringlog", &request), shard.as_slice())?;
-    if let ExtraResponse::AlterPartitionReassignments(response) = head.read_response(&frame)? {
+    }];
+    let topics = vec![ReassignableTopic { name: name.clone(), partitions }];
+    let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() }.into();
+    let head = RequestHead { api: ApiKey::AlterPartitionReassignments, version: 0, correlation: 0 };
+    let frame = call(&client, &head.request("ringlog", &request).bytes, shard.as_slice())?;
+    if let Response::AlterPartitionReassignments(response) = head.read_response(&frame)? {
         for result in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             check(&format!("{name}-{partition}"), result.error_code, result.error_message)?;
         }

@@ -34,9 +34,6 @@ impl<I: Io> Control<I> {
                     access.handle(&call, rights.principal(), &cx.shards);
                 }
                 AdminBody::Kafka(call) => kafka::handle(call, rights, cx, topics, kafka_jobs),
-                AdminBody::Reassign(call) => {
-                    kafka::reassignments::alter(*call, &rights, cx, topics)
-                }
                 AdminBody::Native { from, api, bytes } => {
                     if let Some(result) = self.serve_native(from, api, &bytes, rights).transpose() {
                         self.cx.respond(from, result);
@@ -120,7 +117,6 @@ fn may_begin(request: &AdminBody, topics: &Topics) -> bool {
     !topics.is_adding()
         || match request {
             AdminBody::Kafka(call) => kafka::only_creates(&call.request, is_taken),
-            AdminBody::Reassign(_) => false,
             AdminBody::Native { api, bytes, .. } => {
                 *api == Api::CreateTopic.to_wire()
                     && CreateRequest::parse(bytes).is_ok_and(|request| !is_taken(request.name))

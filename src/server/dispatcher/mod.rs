@@ -24,10 +24,10 @@ use crate::errors::ErrorCode;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::offsets::InitProducerRequest;
 use crate::protocol::stats::{LagRequest, RemoteRequest, StatsRequest};
+use crate::shard::ReturnAddress;
 use crate::shard::guard::Rights;
 use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX};
 use crate::shard::mailbox::{Scrape, ShardBox};
-use crate::shard::{AnyCall, ReturnAddress};
 use crate::types::Micros;
 use work::Ticket;
 
@@ -90,7 +90,7 @@ impl Dispatcher {
                 }
             }
             FromShard::Kafka(call) if call.request.is_for_coordinator() => {
-                self.groups.forward(&self.shards, AnyCall::Plain(call), rights);
+                self.groups.forward(&self.shards, call, rights);
             }
             FromShard::Kafka(call) if call.caller.head.api == ApiKey::InitProducerId => {
                 self.admit_id_request(call.caller.address(), IdRequest::Kafka(call.caller));
@@ -160,12 +160,6 @@ impl Dispatcher {
                 }
             }
             ControlRequest::Limited { request, rights } => self.dispatch_for(*request, rights, now),
-            ControlRequest::Extra { call, rights } if !call.is_for_coordinator() => {
-                self.pass_on(call.from, AdminBody::Reassign(call), rights);
-            }
-            ControlRequest::Extra { call, rights } => {
-                self.groups.forward(&self.shards, AnyCall::Extra(call), rights);
-            }
             ControlRequest::Respond(to, reply) => to.reply(&self.shards, reply),
             ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
             // The send fails only if the scrape has timed out.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::IdRequest;
 use crate::server::context::Requester;
-use crate::shard::ExtraCall;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::Call;
 use crate::shard::mailbox::FromShard;
@@ -29,7 +28,6 @@ pub(in crate::server) struct AdminRequest {
 pub(in crate::server) enum AdminBody {
     Native { from: Requester, api: u8, bytes: Vec<u8> },
     Kafka(Box<Call>),
-    Reassign(Box<ExtraCall>),
 }
 
 /// A request holds a clone of this until it is served, so that the dispatcher can count them.

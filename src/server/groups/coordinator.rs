@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, ExtraRequest, ParsedExtraRequest, Request, Response, TopicId};
+use ringlog_kafka::{Code, Request, Response, TopicId};
 
 use super::DeletedTopic;
 use super::budget::{ADVICE, Budget, MemberRoom, NAME_BYTES_MAX, ResponseBudget, TooLarge};
@@ -27,12 +27,12 @@ use crate::access::{Operation, Resource};
 use crate::errors::ErrorCode;
 use crate::server::config::KafkaConfig;
 use crate::server::state_store::StateStore;
-use crate::shard::ExtraCall;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{QueuedCall, allocated};
 use crate::shard::guard::Rights;
 use crate::shard::guard::kafka::commit_refused;
 use crate::shard::internal::InternalError;
+use crate::shard::kafka::cluster::Cluster;
 use crate::shard::kafka::named::once_each;
 use crate::shard::kafka::{Call, Caller};
 use crate::shard::mailbox::LagReport;
@@ -225,7 +225,7 @@ impl Coordinator {
     pub(super) fn take(
         &mut self,
         queued: QueuedCall,
-        catalogue: &Catalogue,
+        catalogue: &Arc<Catalogue>,
         round: &mut Round<'_>,
     ) {
         let QueuedCall { call, rights, charge } = queued;
@@ -246,45 +246,7 @@ impl Coordinator {
             Err(TooLarge)
         };
         if taken.is_err() {
-            round.refuse_for_size(caller.address(), caller.head.api, work_bytes);
-        }
-    }
-
-    /// Like [`Coordinator::take`], for the requests of the consumer protocol.
-    pub(super) fn take_extra(
-        &mut self,
-        queued: QueuedCall<ExtraCall>,
-        catalogue: &Arc<Catalogue>,
-        round: &mut Round<'_>,
-    ) {
-        let QueuedCall { call, rights, charge } = queued;
-        let ParsedExtraRequest { head, client_id, request, .. } = call.received;
-        let work_bytes = self.budget.work_bytes(self.table.bytes());
-        round.select(None);
-        let response = match request {
-            _ if REQUEST_WORK_FACTOR * charge.bytes() > work_bytes => Err(TooLarge),
-            ExtraRequest::ConsumerGroupHeartbeat(request) => {
-                let heartbeat = Heartbeat {
-                    request,
-                    client_id,
-                    client_host: client_host(call.peer.clone()),
-                    peer: call.peer,
-                    allows_short_interval: call.allows_short_interval,
-                    rights,
-                };
-                let served = self.consumer_heartbeat(heartbeat, head.version, catalogue, round);
-                Ok(served.unwrap_or_else(Into::into).into())
-            }
-            ExtraRequest::ConsumerGroupDescribe(request) => {
-                round.select(self.common_partition(request.group_ids.iter()));
-                let mut query = self.query(catalogue, &rights, head.version);
-                query.describe_consumers(request).map(Into::into)
-            }
-            _ => unreachable!("{:?} is not about groups", head.api),
-        };
-        match response {
-            Ok(response) => round.respond_with(call.from, head.respond(&response)),
-            Err(TooLarge) => round.refuse_for_size(call.from, head.api, work_bytes),
+            round.refuse_for_size(caller, work_bytes);
         }
     }
 
@@ -311,27 +273,16 @@ impl Coordinator {
         })
     }
 
-    fn query<'a>(
-        &'a self,
-        catalogue: &'a Catalogue,
-        rights: &'a Rights,
-        version: i16,
-    ) -> Query<'a> {
-        let budget = ResponseBudget::new(self.budget.work_bytes(self.table.bytes()));
-        Query { table: &self.table, placement: &self.placement, catalogue, rights, version, budget }
-    }
-
     fn dispatch(
         &mut self,
         call: Call,
         rights: &Rights,
         request_bytes: usize,
-        catalogue: &Catalogue,
+        catalogue: &Arc<Catalogue>,
         round: &mut Round<'_>,
     ) -> Result<(), TooLarge> {
-        let Call { caller, request, client_id, peer, cluster, .. } = call;
+        let Call { caller, request, client_id, peer, cluster, allows_short_interval, .. } = call;
         let version = caller.head.version;
-        let mut query = self.query(catalogue, rights, version);
         let response: Response = match request {
             Request::JoinGroup(request) => {
                 let (client_host, delay_ms) = (client_host(peer), self.join_delay_ms);
@@ -348,6 +299,19 @@ impl Coordinator {
                 return Ok(());
             }
             Request::Heartbeat(request) => self.heartbeat(&request, round).into(),
+            Request::ConsumerGroupHeartbeat(request) => {
+                let (client_host, rights) = (client_host(peer.clone()), rights.clone());
+                let heartbeat = Heartbeat {
+                    request,
+                    client_id,
+                    client_host,
+                    peer,
+                    allows_short_interval,
+                    rights,
+                };
+                let served = self.consumer_heartbeat(heartbeat, version, catalogue, round);
+                served.unwrap_or_else(Into::into).into()
+            }
             Request::OffsetCommit(request) => {
                 self.commit(request, version, None, catalogue, rights, round).into()
             }
@@ -362,6 +326,26 @@ impl Coordinator {
                 self.delete_offsets(request, catalogue, rights, round).into()
             }
             Request::DeleteGroups(request) => self.delete(request, rights, round).into(),
+            request => self.read(request, caller, cluster, catalogue, rights, round)?,
+        };
+        round.respond(caller, response);
+        Ok(())
+    }
+
+    /// Answers a request that changes no group.
+    fn read(
+        &self,
+        request: Request,
+        caller: Caller,
+        cluster: Option<Arc<Cluster>>,
+        catalogue: &Catalogue,
+        rights: &Rights,
+        round: &mut Round<'_>,
+    ) -> Result<Response, TooLarge> {
+        let (table, placement, version) = (&self.table, &self.placement, caller.head.version);
+        let budget = ResponseBudget::new(self.budget.work_bytes(table.bytes()));
+        let mut query = Query { table, placement, catalogue, rights, version, budget };
+        Ok(match request {
             Request::OffsetFetch(request) => {
                 let names = request.groups.iter().map(|one| &one.group_id);
                 let names = names.chain((version < 8).then_some(&request.group_id));
@@ -371,6 +355,10 @@ impl Coordinator {
             Request::DescribeGroups(request) => {
                 round.select(self.common_partition(request.groups.iter()));
                 query.describe(request)?.into()
+            }
+            Request::ConsumerGroupDescribe(request) => {
+                round.select(self.common_partition(request.group_ids.iter()));
+                query.describe_consumers(request)?.into()
             }
             Request::ListGroups(request) => match cluster {
                 // Kafka's tools merge the lists of all brokers, so each shard lists only its own.
@@ -386,9 +374,7 @@ impl Coordinator {
                 }
             },
             _ => unreachable!("{:?} is not about groups", caller.head.api),
-        };
-        round.respond(caller, response);
-        Ok(())
+        })
     }
 
     /// Returns the partition of these groups if they share one.

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, message};
 
 use super::budget::{ResponseBudget, TooLarge};
 use super::consumer::describe;
@@ -168,10 +168,10 @@ impl<'a> Query<'a> {
             groups.push(described.unwrap_or_else(|error_code| {
                 let error_message =
                     matches!(group, Ok(None)).then(|| format!("Group {group_id} not found."));
-                message!(DescribedConsumerGroup { error_code, error_message, group_id })
+                DescribedConsumerGroup { error_code, error_message, group_id, ..Default::default() }
             }));
         }
-        Ok(message!(ConsumerGroupDescribeResponse { groups }))
+        Ok(ConsumerGroupDescribeResponse { groups, ..Default::default() })
     }
 
     fn charge_description(&mut self, name: &str, group: Option<&Group>) -> Result<(), TooLarge> {

@@ -4,7 +4,6 @@
 //! The records have Kafka's format. ringlog's additions are record headers, which brokers ignore.
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
 
 use ringlog_kafka::stored::{GroupRecord, OffsetKey, StoredGroup, StoredOffset};
 use ringlog_kafka::stored_consumers::ConsumerGroupRecord;
@@ -105,10 +104,7 @@ impl<'a> Round<'a> {
     }
 
     pub fn respond(&mut self, caller: Caller, response: impl Into<Response>) {
-        self.respond_with(caller.address(), caller.head.respond(&response.into()).bytes);
-    }
-
-    pub fn respond_with(&mut self, to: ReturnAddress, mut frame: Vec<u8>) {
+        let (to, mut frame) = (caller.address(), caller.head.respond(&response.into()).bytes);
         frame.shrink_to_fit();
         self.bytes += size_of::<Reply>() + frame.len();
         let awaits_copy = std::mem::take(&mut self.awaits_copy);
@@ -122,14 +118,15 @@ impl<'a> Round<'a> {
         self.replies.push(Reply { to, result, awaits_copy: false, partition: self.partition });
     }
 
-    pub fn refuse_for_size(&mut self, to: ReturnAddress, api: impl Debug, work_bytes: usize) {
+    pub fn refuse_for_size(&mut self, caller: Caller, work_bytes: usize) {
+        let api = caller.head.api;
         let why = format!(
             "{api:?} is refused: the request or its response needs more than the {} KiB that the \
              consumer groups have left; name fewer groups or partitions in it, or {ADVICE}",
             work_bytes >> 10
         );
         log_seldom!(warn, "{why}");
-        self.fail(to, ErrorCode::InvalidRequest, why);
+        self.fail(caller.address(), ErrorCode::InvalidRequest, why);
     }
 
     pub fn write_offset(

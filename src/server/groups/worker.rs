@@ -3,6 +3,7 @@
 
 use std::collections::HashSet;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
 use crate::server::transactions::{OffsetsDecision, PendingCall, TransactionCoordinator};
 use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsInbox};
+use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest};
 use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport};
@@ -62,7 +63,7 @@ pub(crate) struct Worker {
     offsets_store: StateStore,
     transactions: TransactionCoordinator,
     /// A request that was received but not served yet.
-    next: Option<AnyQueuedCall>,
+    next: Option<QueuedCall>,
     lapsed_at: Option<MonotonicMs>,
 }
 
@@ -88,7 +89,7 @@ fn serve_transactional(
     call: PendingCall,
     transactions: &mut TransactionCoordinator,
     groups: &mut Coordinator,
-    catalogue: &Catalogue,
+    catalogue: &Arc<Catalogue>,
     round: &mut Round<'_>,
 ) {
     if let Some(commit) = transactions.serve(call, catalogue, |name| groups.offsets_partition(name))
@@ -210,15 +211,10 @@ impl Worker {
             }
             match self.next.take() {
                 None => break,
-                Some(AnyQueuedCall::Extra(queued)) => {
-                    groups.take_extra(queued, &catalogue, &mut round)
-                }
-                Some(AnyQueuedCall::Plain(queued))
-                    if queued.call.caller.head.api.is_about_groups() =>
-                {
+                Some(queued) if queued.call.caller.head.api.is_about_groups() => {
                     groups.take(queued, &catalogue, &mut round);
                 }
-                Some(AnyQueuedCall::Plain(queued)) => {
+                Some(queued) => {
                     let call = transactions.admit(queued);
                     serve_transactional(call, transactions, groups, &catalogue, &mut round);
                 }

@@ -2,7 +2,7 @@
 //! to the same operations that the native protocol uses.
 
 mod configs;
-pub(super) mod reassignments;
+mod reassignments;
 mod topics;
 
 use std::collections::{HashMap, HashSet};
@@ -113,6 +113,9 @@ pub(super) fn handle<I: Io>(
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
         Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
+        Request::AlterPartitionReassignments(request) => {
+            reassignments::alter(admin, request).into()
+        }
         Request::ListPartitionReassignments(request) => reassignments::list(admin, &request).into(),
         _ => unreachable!("other threads answer {:?}", caller.head.api),
     };

@@ -3,39 +3,31 @@
 
 use std::collections::HashSet;
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, ExtraRequest, message};
 
-use super::{Admin, ItemError, ItemResult, brokers, error_fields};
+use super::{Admin, ItemError, ItemResult, error_fields};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
-use crate::server::context::Context;
 use crate::server::topics::{PartitionMove, Topics};
-use crate::shard::guard::Rights;
 use crate::shard::kafka::cluster::Cluster;
-use crate::shard::{CallReply, ExtraCall};
 use crate::types::ShardId;
 
-pub(in crate::server) fn alter<I: Io>(
-    ExtraCall { from, received, cluster, .. }: ExtraCall,
-    rights: &Rights,
-    cx: &mut Context<I>,
-    topics: &mut Topics,
-) {
-    let ExtraRequest::AlterPartitionReassignments(request) = received.request else {
-        unreachable!("other threads answer {:?}", received.head.api)
-    };
-    let (cluster, mut moves, mut responses) = (brokers(cluster, cx), Vec::new(), Vec::new());
+pub(super) fn alter<I: Io>(
+    Admin { cx, topics, cluster, rights, .. }: &mut Admin<'_, I>,
+    request: AlterPartitionReassignmentsRequest,
+) -> AlterPartitionReassignmentsResponse {
+    let (mut moves, mut responses) = (Vec::new(), Vec::new());
     let allowed = rights.check(Operation::Alter, Resource::Cluster).map_err(ItemError::from);
     for topic in request.topics {
         let partitions = Vec::from_iter(topic.partitions.iter().map(|asked| {
-            let planned = allowed.clone().and_then(|()| plan(topics, &cluster, &topic.name, asked));
+            let planned = allowed.clone().and_then(|()| plan(topics, cluster, &topic.name, asked));
             let (error_code, error_message) = error_fields(&planned);
             moves.extend(planned);
             let partition_index = asked.partition_index;
-            message!(ReassignedPartition { partition_index, error_code, error_message })
+            ReassignedPartition { partition_index, error_code, error_message }
         }));
-        responses.push(message!(ReassignedTopic { name: topic.name, partitions }));
+        responses.push(ReassignedTopic { name: topic.name, partitions });
     }
     let stored = topics.reassign(cx, &moves).map_err(ItemError::from);
     let results = responses.iter_mut().flat_map(|topic| &mut topic.partitions);
@@ -43,13 +35,13 @@ pub(in crate::server) fn alter<I: Io>(
         (result.error_code, result.error_message) = error_fields(&stored);
     }
     let (error_code, error_message) = error_fields(&allowed);
-    let response = message!(AlterPartitionReassignmentsResponse {
+    AlterPartitionReassignmentsResponse {
         allow_replication_factor_change: request.allow_replication_factor_change,
         error_code,
         error_message,
         responses,
-    });
-    from.reply(&cx.shards, CallReply::Frame(received.head.respond(&response.into())));
+        ..Default::default()
+    }
 }
 
 /// The errors repeat no name, because a request may have many partitions under a long one.

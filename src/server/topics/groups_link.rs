@@ -14,9 +14,9 @@ use crate::server::config::ServerConfig;
 use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient, WorkerParts};
 use crate::server::state_store::Mailboxes;
 use crate::server::topic_file::{TopicFile, topic_id};
-use crate::shard::AnyCall;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::guard::Rights;
+use crate::shard::kafka::Call;
 use crate::shard::mailbox::{FromShard, LagReport, ShardBox, ToShard};
 
 #[derive(Clone)]
@@ -96,11 +96,8 @@ impl GroupsLink {
     }
 
     /// The coordinator's requests come here only until the shards know its mailbox.
-    pub fn forward(&self, shards: &[ShardBox], call: AnyCall, rights: Rights) {
-        let from = match &call {
-            AnyCall::Plain(call) => call.caller.address(),
-            AnyCall::Extra(call) => call.from,
-        };
+    pub fn forward(&self, shards: &[ShardBox], call: Box<Call>, rights: Rights) {
+        let from = call.caller;
         let sent = self.lock().coordinator().and_then(|coordinator| {
             let busy = |_| "the group coordinator is busy: try again".into();
             coordinator.mailbox().try_send(call, rights).map_err(busy)

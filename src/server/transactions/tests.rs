@@ -23,10 +23,9 @@ use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::simulated::SimulatedServer;
 use crate::server::state_store::{Clocks, Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
-use crate::shard::AnyCall;
 use crate::shard::CallReply;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsMailbox};
+use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
@@ -140,8 +139,8 @@ impl Fixture {
         let mut calls = coordinator.begin_round(self.machine.clocks());
         let (mailbox, inbox) = GroupsMailbox::new(1 << 20);
         if let Some(call) = call {
-            mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).unwrap();
-            let Some(AnyQueuedCall::Plain(queued)) = inbox.try_recv() else { unreachable!() };
+            mailbox.try_send(call.into(), Rights::All).unwrap();
+            let queued = inbox.try_recv().unwrap();
             calls.push(coordinator.admit(queued));
         }
         let verified =
@@ -175,8 +174,7 @@ impl Fixture {
     fn send_as<R: ApiRequest>(&self, version: i16, request: R) {
         let head = RequestHead { api: R::API, version, correlation: 0 };
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
-        let (request, client_id, peer) = (request.into(), String::new(), String::new());
-        self.round(Some(Call { caller, request, client_id, peer, cluster: None, counted: None }));
+        self.round(Some(Call::new(caller, request.into())));
     }
 
     /// The last reply, if one has come. An error closes the client's connection.

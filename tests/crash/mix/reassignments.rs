@@ -12,7 +12,7 @@ use tracing::info;
 
 use super::{LOGS, PLAIN, Scene};
 use crate::placement::SeenLeaders;
-use crate::support::kafka::{extra_frame, reassignment};
+use crate::support::kafka::{frame, reassignment, response};
 use crate::support::simulated::Server;
 use crate::transactions::SHARDS;
 use crate::transactions::client::{Client, until};
@@ -42,7 +42,9 @@ pub async fn move_one(scene: Rc<Scene>, mut prng: Prng) {
     info!("{name:?} is to move to shard {to}");
     scene.placement.borrow_mut().asked = Some((name, to));
     scene.placement.borrow_mut().allowed.entry(name).and_modify(|(_, shards)| shards.push(to));
-    let (frame, decode) = extra_frame(1, reassignment(name, Some(&[i32::from(to) + 1])));
+    let frame = frame(1, reassignment(name, Some(&[i32::from(to) + 1])), &[]);
+    let decode =
+        |it: &[u8]| response::<ringlog_kafka::messages::AlterPartitionReassignmentsRequest>(1, it);
     client.send(0, &frame).await;
     let code = client.receive(0).await.map(|it| decode(&it).responses[0].partitions[0].error_code);
     until(|| (!scene.placement.borrow().is_starting).then_some(())).await;

@@ -20,7 +20,7 @@ use ringlog_wire::types::Micros;
 use super::history::History;
 use super::{SHARDS, coordinator_of};
 use crate::settings::values::Change;
-use crate::support::kafka::{extra_frame, frame, response};
+use crate::support::kafka::{frame, response};
 use crate::support::simulated::{Connection, Crashed, Listeners, Options, Response, Server};
 
 const BACKOFF: Micros = Micros(1000);
@@ -327,9 +327,8 @@ impl Client {
         request: ConsumerGroupHeartbeatRequest,
     ) -> Option<ConsumerGroupHeartbeatResponse> {
         let shard = coordinator_of(&request.group_id);
-        let (frame, decode) = extra_frame(1, request);
-        self.send(shard, &frame).await;
-        self.receive(shard).await.map(|frame| decode(&frame))
+        self.send(shard, &frame(1, request, &[])).await;
+        self.receive(shard).await.map(|frame| response::<ConsumerGroupHeartbeatRequest>(1, &frame))
     }
 
     pub async fn create_topic(&mut self, name: &str, partitions: i32, configs: &[(&str, &str)]) {

@@ -1,8 +1,8 @@
 //! Groups with the consumer protocol (KIP-848). Their timeouts, memory and records are tested in
 //! `src/server/groups/tests`, their ACLs in `security/guard`.
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, message};
 
 use super::{OFFSETS, commit, commit_request, fetch, run, run_command};
 use crate::kafka::settings::described;
@@ -30,22 +30,23 @@ fn with_instance(id: &str) -> Member {
 
 /// Sends a full heartbeat. Returns the indexes of the assigned partitions.
 fn beat(peer: &mut Peer, member: &mut Member) -> Vec<i32> {
-    member.take(&peer.ask_extra(1, member.full()));
+    member.take(&peer.ask(1, member.full()));
     member.assigned.iter().map(|(_, index)| *index).collect()
 }
 
 fn error(peer: &mut Peer, member: &Member) -> Code {
-    peer.ask_extra(1, member.full()).error_code
+    peer.ask(1, member.full()).error_code
 }
 
 fn leave(peer: &mut Peer, member: &mut Member, epoch: i32) {
     member.reset(epoch);
-    assert_eq!(peer.ask_extra(1, member.bare()).member_epoch, epoch);
+    assert_eq!(peer.ask(1, member.bare()).member_epoch, epoch);
 }
 
 fn describe(peer: &mut Peer) -> DescribedConsumerGroup {
-    let request = message!(ConsumerGroupDescribeRequest { group_ids: vec!["g".into()] });
-    peer.ask_extra(1, request).groups.remove(0)
+    let request =
+        ConsumerGroupDescribeRequest { group_ids: vec!["g".into()], ..Default::default() };
+    peer.ask(1, request).groups.remove(0)
 }
 
 /// Sends heartbeats until the group is stable. Returns each member's number of partitions.
@@ -97,7 +98,7 @@ fn a_partition_is_granted_only_after_its_owner_has_revoked_it_also_across_a_kill
     let (mut a, mut b) = in_revocation(&mut peer);
     let served = served.killed_and_restarted();
     let peer = &mut served.connect(1);
-    a.take(&peer.ask_extra(1, a.bare()));
+    a.take(&peer.ask(1, a.bare()));
     assert_eq!((beat(peer, &mut a), beat(peer, &mut b)), (vec![0, 1], vec![]));
     assert_eq!(describe(peer).group_state, "Reconciling");
     assert!(a.epoch() < b.epoch());
@@ -116,11 +117,11 @@ fn a_waiting_member_gets_a_short_interval_only_if_its_client_is_known_to_tolerat
     let interval_ms = |software: &str, member: &Member| {
         let (mut peer, client_software_name) = (served.connect(0), software.into());
         peer.ask(3, ApiVersionsRequest { client_software_name, ..Default::default() });
-        peer.ask_extra(1, member.full()).heartbeat_interval_ms
+        peer.ask(1, member.full()).heartbeat_interval_ms
     };
     let clients = ["apache-kafka-java", "kgo", "librdkafka", "confluent-kafka-python", "unknown"];
     assert_eq!(clients.map(|name| interval_ms(name, &b)), [1000, 1000, 5000, 5000, 5000]);
-    assert_eq!(peer.ask_extra(1, b.bare()).heartbeat_interval_ms, 5000);
+    assert_eq!(peer.ask(1, b.bare()).heartbeat_interval_ms, 5000);
     settle(peer, [&mut a, &mut b]);
     assert_eq!(clients.map(|name| interval_ms(name, &b)), [5000; 5]);
 }
@@ -159,7 +160,7 @@ fn a_steady_group_writes_and_moves_nothing_despite_restarts_and_other_topics() {
     for name in ["u", "v"] {
         settle(peer, members.each_mut());
         served.server.client().create_topic(name, 1, &[]).unwrap();
-        assert!(members.iter().all(|it| peer.ask_extra(1, it.bare()).assignment.is_none()));
+        assert!(members.iter().all(|it| peer.ask(1, it.bare()).assignment.is_none()));
     }
     assert_eq!((stored_records(&served), describe(peer)), before);
 }
@@ -197,7 +198,7 @@ fn a_join_with_only_a_subscription_gets_an_error_that_librdkafka_survives() {
     let ((_served, peer), mut a) = (&mut start(), member("a"));
     let mut join = a.bare();
     join.subscribed_topic_names = Some(vec!["t".into()]);
-    assert_eq!(peer.ask_extra(1, join).error_code, Code::FENCED_MEMBER_EPOCH);
+    assert_eq!(peer.ask(1, join).error_code, Code::FENCED_MEMBER_EPOCH);
     assert_eq!(beat(peer, &mut a).len(), 4);
 }
 
@@ -208,9 +209,9 @@ fn lost_responses_fence_nobody_but_a_claim_to_lost_partitions_does() {
     let zombie = a.clone();
     a.revoke();
     for id in ["x", "y", "z"] {
-        let lost = peer.ask_extra(1, a.full());
+        let lost = peer.ask(1, a.full());
         assert!(lost.member_epoch > a.epoch() && lost.assignment.is_some(), "{lost:?}");
-        assert_eq!(peer.ask_extra(1, a.bare()), lost);
+        assert_eq!(peer.ask(1, a.bare()), lost);
         beat(peer, &mut Member::new("g", id, &[]));
     }
     assert_eq!(error(peer, &zombie), Code::FENCED_MEMBER_EPOCH);
@@ -224,13 +225,13 @@ fn a_grant_whose_response_was_lost_is_sent_again_before_it_is_revoked() {
     let (mut a, mut b) = in_revocation(peer);
     a.revoke();
     beat(peer, &mut a);
-    let lost = peer.ask_extra(1, b.bare());
-    assert_eq!(peer.ask_extra(1, b.bare()), lost);
+    let lost = peer.ask(1, b.bare());
+    assert_eq!(peer.ask(1, b.bare()), lost);
     for id in ["c", "d"] {
         beat(peer, &mut member(id));
     }
     let peer = &mut served.connect(0);
-    b.take(&peer.ask_extra(1, b.bare()));
+    b.take(&peer.ask(1, b.bare()));
     assert_eq!((b.assigned.len(), beat(peer, &mut b).len()), (2, 1));
 }
 
@@ -279,8 +280,8 @@ fn a_full_heartbeat_gets_the_assignment_and_a_mere_acknowledgement_does_not() {
     beat(peer, &mut a);
     let mut ack = a.bare();
     ack.topic_partitions = a.full().topic_partitions;
-    assert_eq!(peer.ask_extra(1, ack).assignment, None);
-    assert_ne!(peer.ask_extra(1, a.full()).assignment, None);
+    assert_eq!(peer.ask(1, ack).assignment, None);
+    assert_ne!(peer.ask(1, a.full()).assignment, None);
 }
 
 #[test]
@@ -477,19 +478,19 @@ fn an_invalid_heartbeat_gets_its_reason_and_creates_nothing() {
     for (change, code, why) in changes {
         let mut request = member("a").full();
         change(&mut request);
-        let response = peer.ask_extra(1, request);
+        let response = peer.ask(1, request);
         assert!(response.error_message.as_ref().is_some_and(|it| it.contains(why)), "{response:?}");
         assert_eq!(response.error_code, code);
     }
     assert_eq!(describe(peer).error_code, Code::GROUP_ID_NOT_FOUND);
-    assert_eq!(peer.ask_extra(0, member("").full()).member_id.map(|id| id.len()), Some(36));
+    assert_eq!(peer.ask(0, member("").full()).member_id.map(|id| id.len()), Some(36));
 }
 
 #[test]
 fn a_consumer_and_a_connect_worker_refuse_each_other_at_once_and_the_log_says_why() {
     let ((served, peer), mut a) = (&mut start(), member("a"));
     let member_id = peer.ask(3, classic_join("connect")).member_id;
-    let refusal = peer.ask_extra(1, a.full());
+    let refusal = peer.ask(1, a.full());
     assert_eq!(refusal.error_code, Code::GROUP_ID_NOT_FOUND);
     assert!(refusal.error_message.unwrap().contains(r#"members of protocol type "connect""#));
     peer.ask(1, LeaveGroupRequest { group_id: "g".into(), member_id, members: Vec::new() });

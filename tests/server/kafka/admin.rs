@@ -49,10 +49,7 @@ fn a_client_that_is_too_new_is_told_the_versions_to_try() {
     assert_eq!(refused.error_code, Code::UNSUPPORTED_VERSION);
     assert_eq!(refused.api_keys, [ApiVersion { api_key: 18, min_version: 0, max_version: 5 }]);
     let all = peer.ask(3, ApiVersionsRequest::default()).api_keys;
-    assert_eq!(
-        (all.len(), all[0].min_version),
-        (ApiKey::ALL.len() + ringlog_kafka::ExtraApi::ALL.len(), 0)
-    );
+    assert_eq!((all.len(), all[0].min_version), (ApiKey::ALL.len(), 0));
     let mistaken = peer.ask(5, ApiVersionsRequest { node_id: 2, ..Default::default() });
     assert_eq!(mistaken.error_code, Code::REBOOTSTRAP_REQUIRED);
 }
@@ -189,7 +186,7 @@ fn a_share_consumer_gets_a_fatal_error_and_the_log_says_why() {
     let mut peer = served.connect(0);
     let announced = peer.ask(3, ApiVersionsRequest::default()).api_keys;
     assert!(announced.iter().any(|api| (api.api_key, api.max_version) == (76, 1)));
-    let refusal = peer.ask_extra(1, ShareGroupHeartbeatRequest::default());
+    let refusal = peer.ask(1, ShareGroupHeartbeatRequest::default());
     assert_eq!(refusal.error_code, Code::UNSUPPORTED_VERSION);
     assert_eq!(served.server.lines(&refusal.error_message.unwrap()).len(), 1);
 }

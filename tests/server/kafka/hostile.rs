@@ -66,7 +66,7 @@ fn extreme_numbers_anywhere_in_a_request_break_nothing() {
         served.server.client().create_topic(name, 2, &[]).unwrap();
     }
     let probe = frame(0, ApiVersionsRequest::default(), &[]);
-    for (golden, _) in golden_frames::all().chain(golden_frames::extra()) {
+    for (golden, _) in golden_frames::all() {
         for _ in 0..25 {
             let (mut asked, mut peer) = (golden.clone(), served.connect(0));
             let at = 12 + prng.below(asked.len() as u64 - 12) as usize;

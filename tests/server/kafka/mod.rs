@@ -19,7 +19,7 @@ use std::time::Duration;
 use crate::support::kafka as kafka_frames;
 use crate::support::process::Server;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{ApiRequest, Code, ExtraApiRequest};
+use ringlog_kafka::{ApiRequest, Code};
 
 /// A test fails if it has waited for this long.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -92,11 +92,6 @@ impl Peer {
     pub fn ask<R: ApiRequest>(&mut self, version: i16, request: R) -> R::Response {
         self.send(version, request);
         self.receive::<R>(version)
-    }
-
-    pub fn ask_extra<R: ExtraApiRequest>(&mut self, version: i16, request: R) -> R::Response {
-        let (frame, decode) = kafka_frames::extra_frame(version, request);
-        decode(&self.call(&frame).expect("a response"))
     }
 
     /// The error and the number of partitions in a topic's metadata.

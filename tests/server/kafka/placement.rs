@@ -1,7 +1,5 @@
 //! The operator chooses the shards of partitions, by Kafka's requests or by `ringlog topic`.
 
-use ringlog_kafka::message;
-
 use super::*;
 use crate::support::kafka::reassignment;
 use crate::support::process::{output_of, ringlog};
@@ -16,7 +14,7 @@ fn leaders(served: &Served, name: &str) -> Vec<(i32, i32)> {
 }
 
 fn reassign(served: &Served, partition: (&str, i32), replicas: Option<&[i32]>) -> Code {
-    let response = served.connect(1).ask_extra(1, reassignment(partition, replicas));
+    let response = served.connect(1).ask(1, reassignment(partition, replicas));
     response.responses[0].partitions[0].error_code
 }
 
@@ -128,8 +126,8 @@ fn the_quorum_has_the_controller_as_its_only_voter() {
     let served = Served::new(&[]);
     let ask = |name: &str| {
         let partitions = vec![Default::default()];
-        let topics = vec![message!(QuorumRequestTopic { topic_name: name.into(), partitions })];
-        served.connect(1).ask_extra(2, message!(DescribeQuorumRequest { topics }))
+        let topics = vec![QuorumRequestTopic { topic_name: name.into(), partitions }];
+        served.connect(1).ask(2, DescribeQuorumRequest { topics })
     };
     let quorum = ask("__cluster_metadata").topics.remove(0).partitions.remove(0);
     let voters = Vec::from_iter(quorum.current_voters.iter().map(|one| one.replica_id));

@@ -76,7 +76,7 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
         let member = |id: usize| {
             let mut member = Member::new(group, &id.to_string(), &[]);
             member.settings.subscribed_topic_regex = Some("t.*".into());
-            member.take(&peer.ask_extra(1, member.full()));
+            member.take(&peer.ask(1, member.full()));
             member
         };
         Vec::from_iter((0..count).map(member))
@@ -85,7 +85,7 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
         for members in &mut groups {
             wait_until("the group is stable", || {
                 for member in &mut *members {
-                    member.take(&peer.ask_extra(1, member.full()));
+                    member.take(&peer.ask(1, member.full()));
                     member.revoke();
                 }
                 members.iter().map(|member| member.owned.len()).sum::<usize>() == 400 + round
@@ -97,7 +97,7 @@ fn a_new_topic_costs_a_group_of_logged_in_members_its_matches_only_once() {
         groups.each_mut().map(|members| {
             let (before, member) = (members[0].epoch(), &mut members[0]);
             let is_new = || {
-                member.take(&peer.ask_extra(1, member.full()));
+                member.take(&peer.ask(1, member.full()));
                 member.revoke();
                 member.epoch() > before
             };

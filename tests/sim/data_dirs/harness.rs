@@ -115,14 +115,9 @@ impl Server {
         let head = RequestHead { api: R::API, version, correlation: 0 };
         let (id, host, ports) = Default::default();
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-        self.control.handle(FromShard::Kafka(Box::new(Call {
-            caller: Caller { shard: ShardId(0), waiter: Threads::TEST, head },
-            request: request.into(),
-            client_id: String::new(),
-            peer: String::new(),
-            cluster: Some(Arc::new(cluster)),
-            counted: None,
-        })));
+        let caller = Caller { shard: ShardId(0), waiter: Threads::TEST, head };
+        let call = Call { cluster: Some(Arc::new(cluster)), ..Call::new(caller, request.into()) };
+        self.control.handle(FromShard::Kafka(Box::new(call)));
         head.read_response(&self.answer()?.unwrap()).unwrap().try_into().ok()
     }
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
-use ringlog_kafka::{ApiKey, Code, ExtraApi, ParsedRequest, Request, Response};
+use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
 use crate::access::Operation::Describe;
@@ -154,16 +154,9 @@ impl Cluster {
             min_version_level: *levels.end(),
             max_version_level: *levels.end(),
         });
-        let extra = ExtraApi::ALL.iter().map(|&api| {
-            let (min_version, max_version) = api.versions().into_inner();
-            ApiVersion { api_key: api as i16, min_version, max_version }
-        });
-        let mut api_keys: Vec<_> =
-            ApiKey::ALL.iter().copied().map(announced).chain(extra).collect();
-        api_keys.sort_by_key(|api| api.api_key);
         ApiVersionsResponse {
             error_code: if means_another { Code::REBOOTSTRAP_REQUIRED } else { Code::NONE },
-            api_keys,
+            api_keys: ApiKey::ALL.iter().copied().map(announced).collect(),
             // Clients that send an older version fail on a feature whose range begins at 0.
             supported_features: supported.filter(|it| version >= 4 || it.min_version > 0).collect(),
             finalized_features_epoch: 0,

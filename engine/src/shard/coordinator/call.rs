@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_kafka::{ExtraApi, ParsedExtraRequest, Request, RequestHead};
+use ringlog_kafka::{Request, RequestHead};
 
 use crate::log::Waiter;
 use crate::shard::brokers::cluster::Cluster;
@@ -16,10 +16,20 @@ pub struct Call {
     pub client_id: String,
     /// The client's address and port.
     pub peer: String,
+    /// The client does not take the heartbeat interval as its request timeout.
+    pub allows_short_interval: bool,
     /// The brokers as this client sees them. `None` if the request was wrapped in a native one.
     pub cluster: Option<Arc<Cluster>>,
     /// A large request holds a clone of this, so that its shard can count them.
     pub counted: Option<Arc<()>>,
+}
+
+impl Call {
+    /// A call from a client of which nothing is known.
+    pub fn new(caller: Caller, request: Request) -> Call {
+        let (client_id, peer, allows_short_interval, cluster, counted) = Default::default();
+        Call { caller, request, client_id, peer, allows_short_interval, cluster, counted }
+    }
 }
 
 /// The return address of a [`Call`].
@@ -28,26 +38,6 @@ pub struct Caller {
     pub shard: ShardId,
     pub waiter: Waiter,
     pub head: RequestHead,
-}
-
-/// Like [`Call`], for the APIs that [`Request`] lacks.
-#[derive(Debug)]
-pub struct ExtraCall {
-    pub from: ReturnAddress,
-    pub received: ParsedExtraRequest,
-    pub peer: String,
-    /// The client does not take the heartbeat interval as its request timeout.
-    pub allows_short_interval: bool,
-    /// `None` if the request was wrapped in a native one.
-    pub cluster: Option<Arc<Cluster>>,
-    pub _counted: Option<Arc<()>>,
-}
-
-impl ExtraCall {
-    /// Returns false if the control thread handles it.
-    pub fn is_for_coordinator(&self) -> bool {
-        self.received.head.api != ExtraApi::AlterPartitionReassignments
-    }
 }
 
 /// The entry in a connection's request queue that awaits a response.
@@ -61,11 +51,4 @@ impl Caller {
     pub fn address(self) -> ReturnAddress {
         ReturnAddress { shard: self.shard, waiter: self.waiter }
     }
-}
-
-/// A call of either kind.
-#[derive(Debug)]
-pub enum AnyCall {
-    Plain(Box<Call>),
-    Extra(Box<ExtraCall>),
 }

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::sync::mpsc::TrySendError;
 
-use ringlog_kafka::{ApiKey, ParsedExtraRequest, ParsedRequest, Request, RequestHead, Response};
+use ringlog_kafka::{ApiKey, ParsedRequest, Request, RequestHead, Response};
 
-use super::call::{AnyCall, Call, Caller, ExtraCall, ReturnAddress};
+use super::call::{Call, Caller, ReturnAddress};
 use super::groups_mailbox::GroupsMailbox;
 use super::reply::CallReply;
 use crate::errors::ErrorCode;
@@ -18,7 +18,7 @@ use crate::shard::connections::queue::RequestState;
 use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
 use crate::shard::internal::{InternalCall, InternalRequest};
-use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
+use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
 /// connection is read. Decoded, it may be many times as large.
@@ -113,7 +113,7 @@ impl Forwarder {
     ) -> bool {
         let call = call(refs, conn, ParsedRequest { head, client_id: String::new(), request });
         let rights = refs.rights(conn);
-        self.send(refs, AnyCall::Plain(call), rights)
+        self.send(refs, call, rights)
     }
 
     /// Forwards the translation of a native request. Returns false under backpressure.
@@ -143,47 +143,12 @@ impl Forwarder {
         frame: Slice,
     ) -> bool {
         let mut call = call(refs, conn, received);
-        call.counted = self.count_if_heavy(&frame);
-        self.submit(refs, conn, header, AnyCall::Plain(call), frame)
-    }
-
-    /// Like [`Forwarder::forward`].
-    pub fn forward_extra<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        conn: ConnId,
-        header: Option<RequestHeader>,
-        received: ParsedExtraRequest,
-        frame: Slice,
-    ) -> bool {
-        let (waiter, peer) = (refs.connections.next_waiter(conn), refs.connections.peer(conn));
-        let from = ReturnAddress { shard: refs.cx.config.id, waiter };
-        let allows_short_interval =
-            refs.connections.kafka(conn).is_some_and(|kafka| kafka.allows_short_interval());
-        let cluster = refs.connections.kafka(conn).map(|kafka| kafka.cluster());
-        let _counted = self.count_if_heavy(&frame);
-        let call = ExtraCall { from, received, peer, allows_short_interval, cluster, _counted };
-        self.submit(refs, conn, header, AnyCall::Extra(Box::new(call)), frame)
-    }
-
-    fn count_if_heavy(&self, frame: &Slice) -> Option<Arc<()>> {
-        (frame.len() > LIGHT_BYTES_MAX).then(|| Arc::clone(&self.heavy_calls))
-    }
-
-    fn submit<I: Io>(
-        &mut self,
-        refs: &mut ShardRefs<'_, I>,
-        conn: ConnId,
-        header: Option<RequestHeader>,
-        call: AnyCall,
-        frame: Slice,
-    ) -> bool {
         let is_heavy = frame.len() > LIGHT_BYTES_MAX;
+        call.counted = is_heavy.then(|| Arc::clone(&self.heavy_calls));
         let calls_max = if frame.len() > SHARED_BYTES_MAX { 1 } else { HEAVY_CALLS_MAX };
         // One of the references is the forwarder's own.
         let is_allowed = !is_heavy || Arc::strong_count(&self.heavy_calls) - 1 <= calls_max;
-        let is_commit =
-            matches!(&call, AnyCall::Plain(call) if call.caller.head.api == ApiKey::OffsetCommit);
+        let is_commit = call.caller.head.api == ApiKey::OffsetCommit;
         let rights = refs.rights(conn);
         if !is_allowed || !self.send(refs, call, rights) {
             refs.connections.pause_for_mailbox(&mut refs.cx, conn, frame);
@@ -198,18 +163,17 @@ impl Forwarder {
         true
     }
 
-    fn send<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, call: AnyCall, rights: Rights) -> bool {
-        let is_admin = match &call {
-            AnyCall::Plain(call) => !call.request.is_for_coordinator(),
-            AnyCall::Extra(call) => !call.is_for_coordinator(),
-        };
-        let Some(groups) = self.groups.as_ref().filter(|_| !is_admin) else {
+    fn send<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        call: Box<Call>,
+        rights: Rights,
+    ) -> bool {
+        let Some(groups) = self.groups.as_ref().filter(|_| call.request.is_for_coordinator())
+        else {
             let has_room = refs.cx.control.has_room();
             if has_room {
-                refs.cx.control.send(match call {
-                    AnyCall::Plain(call) => FromShard::Kafka(call).limited_to(rights),
-                    AnyCall::Extra(call) => ControlRequest::Extra { call, rights }.into(),
-                });
+                refs.cx.control.send(FromShard::Kafka(call).limited_to(rights));
             }
             return has_room;
         };
@@ -232,6 +196,10 @@ fn call<I: Io>(
         request,
         client_id,
         peer: refs.connections.peer(conn),
+        allows_short_interval: refs
+            .connections
+            .kafka(conn)
+            .is_some_and(|kafka| kafka.allows_short_interval()),
         cluster: refs.connections.kafka(conn).map(|kafka| kafka.cluster()),
         counted: None,
     })

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
 
+use ringlog_kafka::Request;
 use ringlog_kafka::messages::{AddPartitionsToTxnTopic, OffsetFetchRequestTopic};
-use ringlog_kafka::{ExtraRequest, Request};
 
-use super::call::{AnyCall, Call, ExtraCall};
+use super::call::Call;
 use crate::shard::config::MAILBOX_MESSAGES_MAX;
 use crate::shard::guard::Rights;
 
@@ -17,7 +17,7 @@ use crate::shard::guard::Rights;
 #[derive(Clone, Debug)]
 pub struct GroupsMailbox {
     /// `None` only wakes the thread.
-    sender: SyncSender<Option<AnyQueuedCall>>,
+    sender: SyncSender<Option<QueuedCall>>,
     queued_bytes: Arc<AtomicUsize>,
     bytes_max: usize,
     has_lapsed: Arc<AtomicBool>,
@@ -25,19 +25,13 @@ pub struct GroupsMailbox {
 
 /// The receiving end.
 pub struct GroupsInbox {
-    receiver: Receiver<Option<AnyQueuedCall>>,
+    receiver: Receiver<Option<QueuedCall>>,
     has_lapsed: Arc<AtomicBool>,
 }
 
 #[derive(Debug)]
-pub enum AnyQueuedCall {
-    Plain(QueuedCall),
-    Extra(QueuedCall<ExtraCall>),
-}
-
-#[derive(Debug)]
-pub struct QueuedCall<C = Call> {
-    pub call: Box<C>,
+pub struct QueuedCall {
+    pub call: Box<Call>,
     pub rights: Rights,
     pub charge: QueueCharge,
 }
@@ -78,20 +72,14 @@ impl GroupsMailbox {
 
     /// Never blocks. An empty mailbox takes a request of any size, so that the thread can refuse
     /// it.
-    pub fn try_send(&self, call: AnyCall, rights: Rights) -> Result<(), TrySendError<()>> {
-        let bytes = match &call {
-            AnyCall::Plain(call) => call_bytes(call),
-            AnyCall::Extra(call) => extra_call_bytes(call),
-        };
+    pub fn try_send(&self, call: Box<Call>, rights: Rights) -> Result<(), TrySendError<()>> {
+        let bytes = call_bytes(&call);
         let before = self.queued_bytes.fetch_add(bytes, Relaxed);
         let charge = QueueCharge { bytes, queued_bytes: Arc::clone(&self.queued_bytes) };
         if before > 0 && before + bytes > self.bytes_max {
             return Err(TrySendError::Full(()));
         }
-        let queued = match call {
-            AnyCall::Plain(call) => AnyQueuedCall::Plain(QueuedCall { call, rights, charge }),
-            AnyCall::Extra(call) => AnyQueuedCall::Extra(QueuedCall { call, rights, charge }),
-        };
+        let queued = QueuedCall { call, rights, charge };
         self.sender.try_send(Some(queued)).map_err(|error| match error {
             TrySendError::Full(_) => TrySendError::Full(()),
             TrySendError::Disconnected(_) => TrySendError::Disconnected(()),
@@ -116,15 +104,12 @@ impl GroupsInbox {
         self.has_lapsed.swap(false, Relaxed)
     }
 
-    pub fn try_recv(&self) -> Option<AnyQueuedCall> {
+    pub fn try_recv(&self) -> Option<QueuedCall> {
         self.receiver.try_iter().flatten().next()
     }
 
     /// `Ok(None)` stands for a wake-up without a request.
-    pub fn recv_timeout(
-        &self,
-        timeout: Duration,
-    ) -> Result<Option<AnyQueuedCall>, RecvTimeoutError> {
+    pub fn recv_timeout(&self, timeout: Duration) -> Result<Option<QueuedCall>, RecvTimeoutError> {
         self.receiver.recv_timeout(timeout)
     }
 }
@@ -150,23 +135,6 @@ pub fn vec_bytes<T>(items: &Vec<T>, owned_by: impl Fn(&T) -> usize) -> usize {
 fn call_bytes(call: &Call) -> usize {
     let texts = string_bytes(&call.client_id) + string_bytes(&call.peer);
     allocated(size_of::<Call>()) + texts + request_bytes(&call.request)
-}
-
-fn extra_call_bytes(call: &ExtraCall) -> usize {
-    let request = match &call.received.request {
-        ExtraRequest::ConsumerGroupHeartbeat(r) => {
-            let texts = [&r.instance_id, &r.rack_id, &r.subscribed_topic_regex, &r.server_assignor];
-            let texts = texts.into_iter().flatten().chain([&r.group_id, &r.member_id]);
-            let names = r.subscribed_topic_names.iter().map(|all| vec_bytes(all, string_bytes));
-            let owned = r.topic_partitions.iter();
-            let owned = owned.map(|all| vec_bytes(all, |one| vec_bytes(&one.partitions, |_| 0)));
-            texts.map(string_bytes).chain(names).chain(owned).sum()
-        }
-        ExtraRequest::ConsumerGroupDescribe(r) => vec_bytes(&r.group_ids, string_bytes),
-        _ => unreachable!("only requests about groups come here"),
-    };
-    let texts = string_bytes(&call.received.client_id) + string_bytes(&call.peer);
-    allocated(size_of::<ExtraCall>()) + texts + request
 }
 
 fn request_bytes(request: &Request) -> usize {
@@ -221,6 +189,15 @@ fn request_bytes(request: &Request) -> usize {
             vec_bytes(&r.states_filter, text) + vec_bytes(&r.types_filter, text)
         }
         Request::DeleteGroups(r) => vec_bytes(&r.groups_names, text),
+        Request::ConsumerGroupHeartbeat(r) => {
+            let texts = [&r.instance_id, &r.rack_id, &r.subscribed_topic_regex, &r.server_assignor];
+            let texts = texts.into_iter().flatten().chain([&r.group_id, &r.member_id]);
+            let names = r.subscribed_topic_names.iter().map(|all| vec_bytes(all, string_bytes));
+            let owned = r.topic_partitions.iter();
+            let owned = owned.map(|all| vec_bytes(all, |one| vec_bytes(&one.partitions, |_| 0)));
+            texts.map(string_bytes).chain(names).chain(owned).sum()
+        }
+        Request::ConsumerGroupDescribe(r) => vec_bytes(&r.group_ids, string_bytes),
         _ => transaction_request_bytes(request),
     }
 }

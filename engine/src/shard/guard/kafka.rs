@@ -74,6 +74,10 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         | Request::OffsetFetch(_) // Describe, on group and topic
         | Request::DescribeGroups(_) // Describe
         | Request::ListGroups(_) // Describe
+        | Request::ConsumerGroupHeartbeat(_) // Read on the group, Describe on its topics
+        | Request::ConsumerGroupDescribe(_) // Describe, on group and topic
+        | Request::DescribeQuorum(_) // Describe, on the cluster
+        | Request::AlterPartitionReassignments(_) // Alter, on the cluster
         | Request::DescribeTransactions(_) // Describe, on id and topic
         | Request::ListTransactions(_) // Describe
         | Request::CreateTopics(_) // Create, on topic or cluster
@@ -87,6 +91,8 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         // These need no right.
         Request::ApiVersions(_) | Request::DescribeCluster(_) => return None,
         Request::SaslHandshake(_) | Request::SaslAuthenticate(_) => return None,
+        // Every client is refused.
+        Request::ShareGroupHeartbeat(_) => return None,
     })
 }
 

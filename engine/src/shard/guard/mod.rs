@@ -10,8 +10,6 @@
 //! Both tables are exhaustive matches, so a new request does not compile without an entry. A
 //! request is judged by the rules in force when its shard reads it, and takes its [`Rights`] along
 //! to other threads. Only a fetch, which may wait for minutes, is judged again when it resumes.
-//! The group coordinator checks the requests of `ExtraApi` itself. ShareGroupHeartbeat needs no
-//! right, because every client is refused.
 
 pub mod access;
 pub mod kafka;

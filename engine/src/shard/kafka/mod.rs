@@ -23,8 +23,7 @@ mod quorum;
 
 use ringlog_kafka::messages::ShareGroupHeartbeatResponse;
 use ringlog_kafka::{
-    ApiKey, Code, ExtraApi, ExtraRequest, ParsedExtraRequest, ParsedRequest, Request, RequestError,
-    RequestHead, Response as KafkaResponse, message,
+    ApiKey, Code, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
 };
 
 use super::connections::queue::RequestState;
@@ -92,7 +91,7 @@ fn handle_parsed<I: Io>(
     let received =
         match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
             Ok(received) => received,
-            Err(unserved) => return handle_extra(refs, parts, conn, frame, &unserved),
+            Err(unserved) => return refuse(refs, conn, &unserved),
         };
     if let Request::ApiVersions(request) = &received.request
         && let Some(kafka) = refs.connections.kafka(conn)
@@ -119,6 +118,10 @@ fn handle_parsed<I: Io>(
             let response = producers::describe(refs, rights, request);
             respond(refs, conn, origin.head, response.into());
         }
+        Request::DescribeQuorum(request) => {
+            respond(refs, conn, origin.head, quorum::describe(&cluster, &request, rights).into());
+        }
+        Request::ShareGroupHeartbeat(_) => refuse_share_consumer(refs, origin, &received.client_id),
         _ if let Some(refusal) = guard::kafka::refusal(rights, &received) => {
             respond(refs, conn, received.head, refusal);
         }
@@ -147,48 +150,21 @@ fn handle_parsed<I: Io>(
     true
 }
 
-/// Handles a frame that is no [`Request`]. Whoever answers it also authorizes it.
-fn handle_extra<I: Io>(
-    refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
-    conn: ConnId,
-    frame: Slice,
-    unserved: &RequestError,
-) -> bool {
-    match ParsedExtraRequest::read(&frame, refs.connections.limits().kafka_items_max) {
-        Some(Ok(received)) if received.head.api == ExtraApi::ShareGroupHeartbeat => {
-            refuse_share_consumer(refs, conn, &received);
-            true
-        }
-        Some(Ok(ParsedExtraRequest {
-            head, request: ExtraRequest::DescribeQuorum(asked), ..
-        })) => {
-            let rights = refs.rights(conn);
-            let Some(kafka) = refs.connections.kafka(conn) else { return false };
-            let response = quorum::describe(&kafka.cluster(), &asked, &rights);
-            push_ready(refs, conn, Response::Bytes(head.respond(&response.into())));
-            true
-        }
-        Some(Ok(received)) => parts.forwarder.forward_extra(refs, conn, None, received, frame),
-        Some(Err(why)) => close(refs, conn, &why),
-        None => refuse(refs, conn, unserved),
-    }
-}
-
 /// Responds like a broker whose share groups are disabled. If the API were not announced at all,
 /// librdkafka would look for another coordinator for ever, without an error.
 fn refuse_share_consumer<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    conn: ConnId,
-    ParsedExtraRequest { head, client_id, .. }: &ParsedExtraRequest,
+    Origin { conn, head, .. }: Origin<'_>,
+    client_id: &str,
 ) {
     let why = "ringlog has no share groups: use a consumer group";
     log_seldom!(warn, "client {client_id:?} at {} is refused: {why}", refs.connections.peer(conn));
-    let response = message!(ShareGroupHeartbeatResponse {
+    let response = ShareGroupHeartbeatResponse {
         error_code: Code::UNSUPPORTED_VERSION,
         error_message: Some(why.into()),
-    });
-    push_ready(refs, conn, Response::Bytes(head.respond(&response.into())));
+        ..Default::default()
+    };
+    respond(refs, conn, head, response.into());
 }
 
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only
@@ -208,12 +184,8 @@ fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestEr
         }
         _ => unserved.to_string(),
     };
-    close(refs, conn, &why)
-}
-
-fn close<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, why: &str) -> bool {
     refs.cx.metrics.count(|sum| sum.frames_refused += 1);
-    refs.connections.close_because(&mut refs.cx, conn, why);
+    refs.connections.close_because(&mut refs.cx, conn, &why);
     false
 }
 

@@ -2,8 +2,8 @@
 //! observers. It has neither a metadata log nor a controller's listener, so it reports an empty log
 //! and no endpoint.
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, message};
 
 use crate::access::{Operation, Resource};
 use crate::shard::brokers::cluster::Cluster;
@@ -17,8 +17,11 @@ pub(super) fn describe(
     request: &DescribeQuorumRequest,
     rights: &Rights,
 ) -> DescribeQuorumResponse {
-    let refusal =
-        |error_code, why| message!(DescribeQuorumResponse { error_code, error_message: Some(why) });
+    let refusal = |error_code, why| DescribeQuorumResponse {
+        error_code,
+        error_message: Some(why),
+        ..Default::default()
+    };
     if let Err(denied) = rights.check(Operation::Describe, Resource::Cluster) {
         return refusal(denied.into(), denied.to_string());
     }
@@ -30,10 +33,11 @@ pub(super) fn describe(
         return refusal(Code::UNKNOWN_TOPIC_OR_PARTITION, format!("ask for {METADATA_TOPIC}-0"));
     }
     let leader_id = cluster.node_id(ShardId(0));
-    let current_voters = vec![message!(QuorumReplica { replica_id: leader_id })];
-    let partitions = vec![message!(QuorumPartition { leader_id, current_voters })];
-    message!(DescribeQuorumResponse {
-        topics: vec![message!(QuorumTopic { topic_name: METADATA_TOPIC.into(), partitions })],
-        nodes: vec![message!(QuorumNode { node_id: leader_id })],
-    })
+    let current_voters = vec![QuorumReplica { replica_id: leader_id, ..Default::default() }];
+    let partitions = vec![QuorumPartition { leader_id, current_voters, ..Default::default() }];
+    DescribeQuorumResponse {
+        topics: vec![QuorumTopic { topic_name: METADATA_TOPIC.into(), partitions }],
+        nodes: vec![QuorumNode { node_id: leader_id, ..Default::default() }],
+        ..Default::default()
+    }
 }

@@ -1,7 +1,7 @@
 //! The native "groups" request, whose body is a Kafka request about groups, transactions, access or
 //! the shards of partitions.
 
-use ringlog_kafka::{ApiKey, ExtraApi, ParsedExtraRequest, ParsedRequest, Request};
+use ringlog_kafka::{ApiKey, ParsedRequest, Request};
 
 use super::producers;
 use crate::errors::ErrorCode;
@@ -38,12 +38,7 @@ pub(in crate::shard) fn handle<I: Io>(
             Response::Bytes(received.head.respond(&refusal).bytes)
         }
         Ok(received) => invalid(format!("groups: {:?} is not about a group", received.head.api)),
-        Err(unserved) => match ParsedExtraRequest::read(&frame[BODY_AT..], items_max) {
-            Some(Ok(received)) if received.head.api == ExtraApi::AlterPartitionReassignments => {
-                return forwarder.forward_extra(refs, conn, Some(header), received, frame);
-            }
-            _ => invalid(format!("groups: {unserved}")),
-        },
+        Err(unserved) => invalid(format!("groups: {unserved}")),
     };
     let request = refs.connections.push(conn, Some(header), RequestState::Deferred);
     refs.connections.respond(request, response);
@@ -51,8 +46,8 @@ pub(in crate::shard) fn handle<I: Io>(
 }
 
 fn may_be_wrapped(api: ApiKey) -> bool {
-    api.is_about_groups()
+    api.is_about_groups() && !api.is_consumer_protocol()
         || api.is_about_transactions()
         || api.is_about_access()
-        || api == ApiKey::CreateTopics
+        || matches!(api, ApiKey::CreateTopics | ApiKey::AlterPartitionReassignments)
 }

@@ -1,8 +1,8 @@
 //! A group in the responses to ConsumerGroupDescribe, DescribeGroups and ListGroups.
 
+use ringlog_kafka::Code;
 use ringlog_kafka::consumer::{Assignment, PROTOCOL_TYPE, Subscription};
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, message};
 
 use super::group::ConsumerGroup;
 use super::member::Member;
@@ -52,7 +52,7 @@ fn with_names(partitions: &[PartitionId], catalogue: &Catalogue) -> Vec<Describe
     let topics = to_assignment(partitions).topic_partitions.into_iter().filter_map(|one| {
         let (topic_id, partitions) = (one.topic_id, one.partitions);
         let topic_name = catalogue.topic_by_id(topic_id)?.name.clone();
-        Some(message!(DescribedAssignedTopic { topic_id, topic_name, partitions }))
+        Some(DescribedAssignedTopic { topic_id, topic_name, partitions })
     });
     topics.collect()
 }
@@ -73,10 +73,10 @@ pub(in crate::server::groups) fn described(
         topic_partitions
             .iter()
             .try_for_each(|one| rights.check_topic(Describe, &one.topic_name))?;
-        Ok(message!(DescribedAssignment { topic_partitions }))
+        Ok(DescribedAssignment { topic_partitions })
     };
     let members = group.roster().iter().map(|(id, member)| {
-        Ok(message!(DescribedConsumer {
+        Ok(DescribedConsumer {
             member_id: id.to_string(),
             instance_id: member.stored.instance_id.clone(),
             rack_id: member.stored.rack_id.clone(),
@@ -88,16 +88,17 @@ pub(in crate::server::groups) fn described(
             assignment: assignment(&member.held())?,
             target_assignment: assignment(&member.target)?,
             member_type: CONSUMER_MEMBER,
-        }))
+        })
     });
-    Ok(message!(DescribedConsumerGroup {
+    Ok(DescribedConsumerGroup {
         group_id: group.name().into(),
         group_state: state(group).into(),
         group_epoch: group.epoch(),
         assignment_epoch: group.target_epoch(),
         assignor_name: group.assignor().name().into(),
         members: members.collect::<Result<_, Code>>()?,
-    }))
+        ..Default::default()
+    })
 }
 
 /// A broker calls such a group dead, which misleads tools that know only DescribeGroups.

@@ -7,11 +7,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::rc::Rc;
 use std::sync::{Arc, Weak};
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::ConsumerGroupHeartbeatResponse;
 use ringlog_kafka::stored_consumers::{
     ConsumerGroupRecord as Record, StoredConsumer, StoredGroupEpoch, StoredTargetEpoch,
 };
-use ringlog_kafka::{Code, message};
 
 use super::admission::{Admission, admit};
 use super::assignor::Assignor;
@@ -150,10 +150,11 @@ impl ConsumerGroup {
         let (id, member_epoch) = (&heartbeat.request.member_id, heartbeat.request.member_epoch);
         if member_epoch < 0 {
             self.leave(id, member_epoch, context.times.session_ms, round);
-            return message!(ConsumerGroupHeartbeatResponse {
+            return ConsumerGroupHeartbeatResponse {
                 member_id: Some(id.clone()),
-                member_epoch
-            });
+                member_epoch,
+                ..Default::default()
+            };
         }
         if let Some(predecessor) = admission.predecessor {
             self.replace(&predecessor, id, round);
@@ -204,12 +205,13 @@ impl ConsumerGroup {
             let hurries = heartbeat.allows_short_interval
                 && (member.is_waiting() || member.has_new_subscription);
             let interval_ms_max = if hurries { WAITING_INTERVAL_MS } else { i32::MAX };
-            message!(ConsumerGroupHeartbeatResponse {
+            ConsumerGroupHeartbeatResponse {
                 member_id: Some(id.clone()),
                 member_epoch: member.epoch(),
                 heartbeat_interval_ms: times.interval_ms.min(interval_ms_max),
                 assignment,
-            })
+                ..Default::default()
+            }
         })
     }
 
@@ -260,7 +262,7 @@ impl ConsumerGroup {
 
     fn raise_epoch(&mut self, round: &mut Round<'_>) {
         self.epoch = self.epoch.checked_add(1).unwrap_or(1);
-        let stored = message!(StoredGroupEpoch { epoch: self.epoch });
+        let stored = StoredGroupEpoch { epoch: self.epoch, ..Default::default() };
         round.write_consumers(&self.name, &Record::Epoch(Some(stored)));
     }
 
@@ -334,7 +336,7 @@ impl ConsumerGroup {
         if !self.has_current_target() {
             (self.target_epoch, self.target_time) = (self.epoch, round.wall);
             let (assignment_epoch, assignment_timestamp) = (self.epoch, round.wall);
-            let stored = message!(StoredTargetEpoch { assignment_epoch, assignment_timestamp });
+            let stored = StoredTargetEpoch { assignment_epoch, assignment_timestamp };
             round.write_consumers(&self.name, &Record::TargetEpoch(Some(stored)));
         }
     }

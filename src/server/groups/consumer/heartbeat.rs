@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use ringlog_kafka::stored_consumers::StoredConsumer;
-use ringlog_kafka::{Code, message};
 
 use super::assignor::Assignor;
 use super::member::{AWAY_EPOCH, JOIN_EPOCH, Report};
@@ -44,7 +44,11 @@ impl From<Denied> for HeartbeatError {
 
 impl From<HeartbeatError> for ConsumerGroupHeartbeatResponse {
     fn from(HeartbeatError(error_code, why): HeartbeatError) -> Self {
-        message!(ConsumerGroupHeartbeatResponse { error_code, error_message: Some(why) })
+        ConsumerGroupHeartbeatResponse {
+            error_code,
+            error_message: Some(why),
+            ..Default::default()
+        }
     }
 }
 
@@ -140,7 +144,7 @@ impl Heartbeat {
         let old = current.filter(|_| !self.is_join()).cloned().unwrap_or_default();
         let names = request.subscribed_topic_names.clone();
         let pattern = request.subscribed_topic_regex.clone().or(old.subscribed_topic_regex);
-        let new = message!(StoredConsumer {
+        let new = StoredConsumer {
             instance_id: request.instance_id.clone().or(old.instance_id),
             rack_id: request.rack_id.clone().or(old.rack_id),
             client_id: self.client_id.clone(),
@@ -150,7 +154,7 @@ impl Heartbeat {
             rebalance_timeout_ms: timeout.unwrap_or(old.rebalance_timeout_ms),
             server_assignor: request.server_assignor.clone().or(old.server_assignor),
             classic: None,
-        });
+        };
         (current != Some(&new)).then_some(new)
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_kafka::messages::TopicIdPartitions;
 use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
-use ringlog_kafka::{Code, TopicId, message};
+use ringlog_kafka::{Code, TopicId};
 
 use super::partitions::{self, Grant, PartitionId, find, listed};
 use crate::server::pattern;
@@ -261,13 +261,13 @@ impl Member {
     }
 
     pub fn stored_assignment(&self) -> StoredAssignment {
-        message!(StoredAssignment {
+        StoredAssignment {
             member_epoch: self.epoch,
             previous_member_epoch: self.previous_epoch,
             state: if self.is_waiting { 2 } else { i8::from(!self.revoking.is_empty()) },
             assigned_partitions: partitions::to_stored(&self.assigned),
             partitions_pending_revocation: partitions::to_stored(&self.revoking),
-        })
+        }
     }
 
     pub fn set_assignment(&mut self, stored: &StoredAssignment, holders: &mut Holders) {

@@ -1,8 +1,8 @@
 //! Lists of partitions, which are always sorted, and their forms in messages and records.
 
+use ringlog_kafka::TopicId;
 use ringlog_kafka::messages::{ConsumerAssignment, TopicIdPartitions};
 use ringlog_kafka::stored_consumers::StoredAssignedTopic;
-use ringlog_kafka::{TopicId, message};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PartitionId {
@@ -35,9 +35,9 @@ pub(super) fn by_topic(sorted: &[PartitionId]) -> impl Iterator<Item = &[Partiti
 pub(super) fn to_assignment(sorted: &[PartitionId]) -> ConsumerAssignment {
     let topics = by_topic(sorted).map(|all| {
         let partitions = all.iter().map(|one| one.index).collect();
-        message!(TopicIdPartitions { topic_id: all[0].topic, partitions })
+        TopicIdPartitions { topic_id: all[0].topic, partitions }
     });
-    message!(ConsumerAssignment { topic_partitions: topics.collect() })
+    ConsumerAssignment { topic_partitions: topics.collect() }
 }
 
 pub(super) fn from_assignment(assignment: &ConsumerAssignment) -> Box<[PartitionId]> {
@@ -49,11 +49,11 @@ pub(super) fn from_assignment(assignment: &ConsumerAssignment) -> Box<[Partition
 
 pub(super) fn to_stored(grants: &[Grant]) -> Vec<StoredAssignedTopic> {
     let topics = grants.chunk_by(|a, b| a.partition.topic == b.partition.topic).map(|all| {
-        message!(StoredAssignedTopic {
+        StoredAssignedTopic {
             topic_id: all[0].partition.topic,
             partitions: all.iter().map(|one| one.partition.index).collect(),
             assignment_epochs: Some(all.iter().map(|one| one.epoch).collect()),
-        })
+        }
     });
     topics.collect()
 }

@@ -5,12 +5,10 @@ mod member;
 
 use ringlog_kafka::stored::{GroupRecord, StoredGroup};
 use ringlog_kafka::stored_consumers::{ConsumerGroupRecord, StoredMatches};
-use ringlog_kafka::{ExtraHead, ParsedExtraRequest};
 
 use super::*;
 use crate::server::groups::consumer::HeartbeatError;
 use crate::server::state_store::NewRecord;
-use crate::shard::{ExtraCall, ReturnAddress};
 use member::Member;
 
 const SESSION_MS: i64 = 45_000;
@@ -22,18 +20,13 @@ fn send(
     server: &mut Fixture,
     request: ConsumerGroupHeartbeatRequest,
 ) -> ConsumerGroupHeartbeatResponse {
-    let request = request.into();
-    let head = ExtraHead::new(&request, 1, 0);
-    let received = ParsedExtraRequest::read(&head.request("", &request), MIB).unwrap().unwrap();
-    let from = ReturnAddress { shard: ShardId(0), waiter: Waiter(0) };
-    let (peer, allows_short_interval) = ("peer".into(), false);
-    let call =
-        ExtraCall { from, received, peer, allows_short_interval, cluster: None, _counted: None };
+    let head = RequestHead { api: ConsumerGroupHeartbeatRequest::API, version: 1, correlation: 0 };
+    let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
     let (mailbox, inbox) = GroupsMailbox::new(MIB);
-    mailbox.try_send(AnyCall::Extra(call.into()), Rights::All).unwrap();
-    let Some(AnyQueuedCall::Extra(queued)) = inbox.try_recv() else { unreachable!() };
+    mailbox.try_send(Call::new(caller, request.into()).into(), Rights::All).unwrap();
+    let queued = inbox.try_recv().unwrap();
     let mut round = Round::new(server.clocks.get(), &mut server.store);
-    server.groups.take_extra(queued, &server.log.catalogue, &mut round);
+    server.groups.take(queued, &server.log.catalogue, &mut round);
     let Ok(frame) = server.groups.finish_round(round).replies.remove(0).result else {
         server.groups.fail_partition(0, InternalError::storage("a flush has failed"));
         return HeartbeatError(Code::COORDINATOR_NOT_AVAILABLE, String::new()).into();

@@ -26,9 +26,8 @@ use crate::format::damage::Suspect;
 use crate::format::stored::scan;
 use crate::server::config::{Flags, ServerConfig};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
-use crate::shard::AnyCall;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry, handle};
-use crate::shard::groups_mailbox::{AnyQueuedCall, GroupsMailbox};
+use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalReply, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
@@ -160,12 +159,11 @@ impl Fixture {
         request: R,
     ) -> Vec<Result<Vec<u8>, String>> {
         let caller = Caller { shard: ShardId(0), waiter: Waiter(0), head };
-        let (request, client_id, peer) = (request.into(), String::new(), String::new());
         let (mailbox, inbox) = GroupsMailbox::new(MIB);
-        let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).unwrap();
+        let call = Call::new(caller, request.into());
+        mailbox.try_send(call.into(), Rights::All).unwrap();
         let mut round = Round::new(self.clocks.get(), &mut self.store);
-        let Some(AnyQueuedCall::Plain(queued)) = inbox.try_recv() else { unreachable!() };
+        let queued = inbox.try_recv().unwrap();
         self.groups.take(queued, &self.log.catalogue, &mut round);
         let replies = round.finish().replies.into_iter();
         replies.map(|reply| reply.result.map_err(|error| error.why)).collect()
@@ -364,9 +362,8 @@ fn a_full_mailbox_refuses_by_bytes_and_takes_again_when_requests_are_done() {
         // This is a frame of 4 KB.
         let request =
             DescribeGroupsRequest { groups: vec![String::new(); 4000], ..Default::default() };
-        let (request, client_id, peer) = (request.into(), String::new(), String::new());
-        let call = Call { caller, request, client_id, peer, cluster: None, counted: None };
-        mailbox.try_send(AnyCall::Plain(call.into()), Rights::All).is_ok()
+        let call = Call::new(caller, request.into());
+        mailbox.try_send(call.into(), Rights::All).is_ok()
     };
     assert_eq!(std::iter::repeat_with(send).take_while(|sent| *sent).count(), 10);
     drop(inbox.try_recv());

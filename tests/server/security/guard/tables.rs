@@ -13,6 +13,7 @@ use ringlog_wire::protocol::{metadata, offsets, topics};
 
 use super::*;
 use crate::support::kafka::frame;
+use crate::support::member::Member;
 use crate::support::offset;
 
 const GROUP_ID: &str = "secret-group";
@@ -162,12 +163,49 @@ fn about_transactions(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCrea
     })
 }
 
+/// A request about the whole cluster, and the right that it needs.
+fn about_cluster(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> {
+    use ApiKey::*;
+    let cluster = |request: Request, operation| (request, vec![on_cluster(operation)]);
+    let configs = |request: Request| cluster(request, DESCRIBE_CONFIGS);
+    Some(match api {
+        ElectLeaders => {
+            let asked = vec![TopicPartitions { topic: topic.name.into(), partitions: vec![0] }];
+            cluster(with!(ElectLeadersRequest, topic_partitions: Some(asked)).into(), ALTER)
+        }
+        ListPartitionReassignments => {
+            cluster(ListPartitionReassignmentsRequest::default().into(), DESCRIBE)
+        }
+        AlterPartitionReassignments => {
+            cluster(AlterPartitionReassignmentsRequest::default().into(), ALTER)
+        }
+        DescribeQuorum => cluster(DescribeQuorumRequest::default().into(), DESCRIBE),
+        DescribeLogDirs => cluster(DescribeLogDirsRequest::default().into(), DESCRIBE),
+        ListConfigResources => configs(ListConfigResourcesRequest::default().into()),
+        DescribeClientQuotas => configs(DescribeClientQuotasRequest::default().into()),
+        DescribeAcls => cluster(DescribeAclsRequest::default().into(), DESCRIBE),
+        CreateAcls => cluster(
+            CreateAclsRequest { creations: vec![right(ALL, TOPIC, topic.name)] }.into(),
+            ALTER,
+        ),
+        DeleteAcls => {
+            cluster(DeleteAclsRequest { filters: vec![Default::default()] }.into(), ALTER)
+        }
+        DescribeUserScramCredentials => {
+            cluster(DescribeUserScramCredentialsRequest::default().into(), DESCRIBE)
+        }
+        AlterUserScramCredentials => {
+            let deletions = vec![ScramCredentialDeletion { name: "nobody".into(), mechanism: 1 }];
+            cluster(with!(AlterUserScramCredentialsRequest, deletions: deletions).into(), ALTER)
+        }
+        _ => return None,
+    })
+}
+
 /// A request and all rights that it needs, or `None` if everybody may send it.
 fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> {
     use ApiKey::*;
     let group = |request: Request, operation| (request, vec![right(operation, GROUP, GROUP_ID)]);
-    let cluster = |request: Request, operation| (request, vec![on_cluster(operation)]);
-    let configs = |request: Request| cluster(request, DESCRIBE_CONFIGS);
     let on_topic = |operation| right(operation, TOPIC, topic.name);
     let id = GROUP_ID.to_owned();
     Some(match api {
@@ -205,30 +243,25 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
         Heartbeat => group(with!(HeartbeatRequest, group_id: id).into(), READ),
         LeaveGroup => group(with!(LeaveGroupRequest, group_id: id).into(), READ),
         DescribeGroups => group(with!(DescribeGroupsRequest, groups: vec![id]).into(), DESCRIBE),
+        ConsumerGroupHeartbeat => group(Member::new(GROUP_ID, "m", &[]).full().into(), READ),
+        ConsumerGroupDescribe => {
+            group(with!(ConsumerGroupDescribeRequest, group_ids: vec![id]).into(), DESCRIBE)
+        }
         DeleteGroups => group(DeleteGroupsRequest { groups_names: vec![id] }.into(), DELETE),
-        ElectLeaders => {
-            let asked = vec![TopicPartitions { topic: topic.name.into(), partitions: vec![0] }];
-            cluster(with!(ElectLeadersRequest, topic_partitions: Some(asked)).into(), ALTER)
-        }
-        ListPartitionReassignments => {
-            cluster(ListPartitionReassignmentsRequest::default().into(), DESCRIBE)
-        }
-        DescribeLogDirs => cluster(DescribeLogDirsRequest::default().into(), DESCRIBE),
-        ListConfigResources => configs(ListConfigResourcesRequest::default().into()),
-        DescribeClientQuotas => configs(DescribeClientQuotasRequest::default().into()),
-        DescribeAcls => cluster(DescribeAclsRequest::default().into(), DESCRIBE),
-        CreateAcls => cluster(CreateAclsRequest { creations: vec![on_topic(ALL)] }.into(), ALTER),
-        DeleteAcls => {
-            cluster(DeleteAclsRequest { filters: vec![Default::default()] }.into(), ALTER)
-        }
-        DescribeUserScramCredentials => {
-            cluster(DescribeUserScramCredentialsRequest::default().into(), DESCRIBE)
-        }
-        AlterUserScramCredentials => {
-            let deletions = vec![ScramCredentialDeletion { name: "nobody".into(), mechanism: 1 }];
-            cluster(with!(AlterUserScramCredentialsRequest, deletions: deletions).into(), ALTER)
-        }
+        ElectLeaders
+        | ListPartitionReassignments
+        | AlterPartitionReassignments
+        | DescribeQuorum
+        | DescribeLogDirs
+        | ListConfigResources
+        | DescribeClientQuotas
+        | DescribeAcls
+        | CreateAcls
+        | DeleteAcls
+        | DescribeUserScramCredentials
+        | AlterUserScramCredentials => about_cluster(api, topic)?,
         ApiVersions | SaslHandshake | SaslAuthenticate | DescribeCluster | ListGroups => None?,
+        ShareGroupHeartbeat => None?,
     })
 }
 
@@ -349,6 +382,7 @@ fn no_request_is_served_without_a_login() {
         let request = match api {
             ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => continue,
             ApiKey::DescribeCluster => DescribeClusterRequest::default().into(),
+            ApiKey::ShareGroupHeartbeat => ShareGroupHeartbeatRequest::default().into(),
             ApiKey::ListGroups => ListGroupsRequest::default().into(),
             ApiKey::ListTransactions => ListTransactionsRequest::default().into(),
             _ => kafka_case(api, topic).unwrap().0,
@@ -387,7 +421,9 @@ fn every_version_of_every_request_is_refused_to_strangers_and_to_users_without_r
                         ask(&mut kafka, false, encode(api, version, &request)),
                         "{api:?} {version}"
                     );
-                    if api.is_about_groups() || api.is_about_transactions() || api.is_about_access()
+                    if api.is_about_groups() && !api.is_consumer_protocol()
+                        || api.is_about_transactions()
+                        || api.is_about_access()
                     {
                         assert!(
                             ask(&mut own, true, encode(api, version, &request)),
