@@ -274,7 +274,6 @@ impl ShardThread {
             fetch: FetchConfig {
                 forced_path: config.fetch_path.forced(),
                 cold_reads: self.tuning.cold_reads,
-                ..FetchConfig::default()
             },
             depth: match config.validate {
                 ValidateFlag::Deep => Depth::Deep,

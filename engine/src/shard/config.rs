@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::format::validate::Depth;
-use crate::io::send_path::{SendPath, SendRates};
+use crate::io::send_path::SendPath;
 use crate::types::{AckLevel, Micros, ShardId};
 
 /// The capacity of a mailbox, in messages.
@@ -25,10 +25,6 @@ pub struct FetchConfig {
     /// The send path for all responses (`--fetch-path`). `None` chooses one for each response.
     pub forced_path: Option<SendPath>,
     pub cold_reads: ColdReads,
-    /// This has no effect. Versions up to 0.5.0 chose the send path by it.
-    pub rates: Option<SendRates>,
-    /// This has no effect either.
-    pub has_send_zc: bool,
 }
 
 /// All settings of a shard.

@@ -2,7 +2,6 @@
 //! metric on the Prometheus page.
 
 use crate::io::send_path::SendPath;
-use crate::types::Micros;
 
 /// The metric type of a field of [`Counters`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -26,94 +25,57 @@ pub enum RefusedFor {
     Invalid,
 }
 
-/// Defines a struct with a field for each row, and the table of their names, types and help texts.
-macro_rules! counter_set {
-    (
-        $(#[$meta:meta])+ $vis:vis struct $set:ident, $table:ident;
-        $($(#[doc = $doc:literal])+ $name:ident: $kind:ident,)+
-    ) => {
-        $(#[$meta])+
+/// Defines [`Counters`] with a field for each row, and [`COUNTERS`].
+macro_rules! counters {
+    ($($(#[doc = $doc:literal])+ $name:ident: $kind:ident,)+) => {
+        /// The counters and gauges of a shard.
         #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-        $vis struct $set { $($(#[doc = $doc])+ pub $name: u64,)+ }
+        pub struct Counters { $($(#[doc = $doc])+ pub $name: u64,)+ }
 
         /// Name, type and help text of each counter, in the order of `named`.
-        $vis const $table: &[(&str, CounterKind, &str)] =
+        pub const COUNTERS: &[(&str, CounterKind, &str)] =
             &[$((stringify!($name), CounterKind::$kind, concat!($($doc),+)),)+];
 
-        impl $set {
-            pub fn add(&mut self, other: &$set) {
+        impl Counters {
+            pub fn add(&mut self, other: &Counters) {
                 $(self.$name += other.$name;)+
             }
 
             /// Replaces `old` by `new` in a sum that `old` is part of.
-            pub fn replace(&mut self, old: &$set, new: &$set) {
+            pub fn replace(&mut self, old: &Counters, new: &Counters) {
                 $(self.$name = self.$name.wrapping_sub(old.$name).wrapping_add(new.$name);)+
             }
 
             pub fn named(&self) -> Vec<(&'static str, u64)> {
                 vec![$((stringify!($name), self.$name),)+]
             }
-
-            pub fn produce_refused_for(&mut self, reason: RefusedFor) {
-                self.produce_refused += 1;
-                *match reason {
-                    RefusedFor::NoSpace => &mut self.produce_refused_no_space,
-                    RefusedFor::Poisoned => &mut self.produce_refused_poisoned,
-                    RefusedFor::ReadOnly => &mut self.produce_refused_read_only,
-                    RefusedFor::Offline => &mut self.produce_refused_offline,
-                    RefusedFor::NoResources => &mut self.produce_refused_no_resources,
-                    RefusedFor::Unready => &mut self.produce_refused_unready,
-                    RefusedFor::Elsewhere => &mut self.produce_refused_elsewhere,
-                    RefusedFor::Invalid => &mut self.produce_refused_invalid,
-                } += 1;
-            }
-
-            pub fn count_sent(&mut self, path: SendPath, bytes: u64) {
-                *match path {
-                    SendPath::Send => &mut self.fetch_bytes_send,
-                    SendPath::SendZc => &mut self.fetch_bytes_send_zc,
-                    SendPath::Sendfile => &mut self.fetch_bytes_sendfile,
-                    SendPath::Splice => &mut self.fetch_bytes_splice,
-                } += bytes;
-            }
-
-            /// Adds the result of a trial run of one send path.
-            pub fn charge(&mut self, path: SendPath, bytes: u64, took: Micros) {
-                let (all, us) = match path {
-                    SendPath::Send => (&mut self.trial_bytes_send, &mut self.trial_us_send),
-                    SendPath::SendZc => (&mut self.trial_bytes_send_zc, &mut self.trial_us_send_zc),
-                    SendPath::Sendfile => {
-                        (&mut self.trial_bytes_sendfile, &mut self.trial_us_sendfile)
-                    }
-                    SendPath::Splice => (&mut self.trial_bytes_splice, &mut self.trial_us_splice),
-                };
-                *all += bytes;
-                *us += took.0;
-            }
         }
     };
 }
 
-macro_rules! counters {
-    ($($(#[doc = $doc:literal])+ $name:ident: $kind:ident,)+ @added $($added:tt)*) => {
-        counter_set! {
-            /// The counters and gauges of a shard.
-            pub struct ShardCounters, SHARD_COUNTERS;
-            $($(#[doc = $doc])+ $name: $kind,)+ $($added)*
-        }
+impl Counters {
+    pub fn produce_refused_for(&mut self, reason: RefusedFor) {
+        self.produce_refused += 1;
+        *match reason {
+            RefusedFor::NoSpace => &mut self.produce_refused_no_space,
+            RefusedFor::Poisoned => &mut self.produce_refused_poisoned,
+            RefusedFor::ReadOnly => &mut self.produce_refused_read_only,
+            RefusedFor::Offline => &mut self.produce_refused_offline,
+            RefusedFor::NoResources => &mut self.produce_refused_no_resources,
+            RefusedFor::Unready => &mut self.produce_refused_unready,
+            RefusedFor::Elsewhere => &mut self.produce_refused_elsewhere,
+            RefusedFor::Invalid => &mut self.produce_refused_invalid,
+        } += 1;
+    }
 
-        counter_set! {
-            /// The counters and gauges that a shard had in version 0.3.0.
-            pub struct Counters, COUNTERS;
-            $($(#[doc = $doc])+ $name: $kind,)+
-        }
-
-        impl ShardCounters {
-            pub fn released(&self) -> Counters {
-                Counters { $($name: self.$name,)+ }
-            }
-        }
-    };
+    pub fn count_sent(&mut self, path: SendPath, bytes: u64) {
+        *match path {
+            SendPath::Send => &mut self.fetch_bytes_send,
+            SendPath::SendZc => &mut self.fetch_bytes_send_zc,
+            SendPath::Sendfile => &mut self.fetch_bytes_sendfile,
+            SendPath::Splice => &mut self.fetch_bytes_splice,
+        } += bytes;
+    }
 }
 
 // The comment above each counter is also its HELP text on the metrics page.
@@ -216,22 +178,6 @@ counters! {
     fetch_bytes_sendfile: Total,
     /// Fetched bytes sent by splice.
     fetch_bytes_splice: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_bytes_send: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_us_send: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_bytes_send_zc: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_us_send_zc: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_bytes_sendfile: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_us_sendfile: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_bytes_splice: Total,
-    /// Always 0, because the send paths have no trials.
-    trial_us_splice: Total,
     /// Times that a request had to wait for memory or for a flush (backpressure).
     backpressure: Total,
     /// Writes of record batches.
@@ -319,9 +265,6 @@ counters! {
     io_cq_overflows: Total,
     /// Operations delayed by a full submission queue.
     io_refused: Total,
-
-    // The rows above are the fields of a released struct. New ones go below.
-    @added
     /// Partitions that the shard serves.
     partitions_open: Now,
     /// Appends written to their segment, for a flush of that file.

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use super::counters::ShardCounters;
+use super::counters::Counters;
 use super::disk_requests::DiskRequests;
 use super::label::Label;
 use super::stalls::{Activity, StallDetector};
@@ -107,7 +107,7 @@ impl<I: Io> EventLoop<I> {
     }
 
     /// Fills in the counters of syncs, and those of the engine.
-    pub fn report(&self, counters: &mut ShardCounters) {
+    pub fn report(&self, counters: &mut Counters) {
         counters.syncs_fdatasync = self.syncs.fdatasync;
         counters.syncs_rwf_dsync = self.syncs.rwf_dsync;
         counters.syncs_syncfs = self.syncs.syncfs;

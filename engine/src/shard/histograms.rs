@@ -9,8 +9,6 @@ use hdrhistogram::serialization::{Serializer, V2DeflateSerializer};
 
 use crate::types::Micros;
 
-pub use super::counters::{COUNTERS, CounterKind, Counters, RefusedFor};
-
 /// Highest trackable latency, in microseconds. Higher ones are clamped to it.
 pub const LATENCY_US_MAX: u64 = 60_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
@@ -189,13 +187,6 @@ impl Stages {
 
     /// Each stage's name and its histogram as HdrHistogram V2, compressed.
     pub fn export(&self) -> Vec<(&'static str, Vec<u8>)> {
-        let mut stages = self.export_all();
-        stages.truncate(STAGES.len());
-        stages
-    }
-
-    /// Like [`Stages::export`], with the iterations.
-    pub fn export_all(&self) -> Vec<(&'static str, Vec<u8>)> {
         let mut serializer = V2DeflateSerializer::new();
         self.0
             .iter()

@@ -91,7 +91,6 @@ impl<I: Io> Shard<I> {
             ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
-            ToShard::Learnt(update) => self.config.hello.server = update.server,
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
             ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
@@ -227,11 +226,10 @@ impl<I: Io> Shard<I> {
         counters.recovery_cut_bytes = recovered.cut_bytes;
         counters.offloaded_jobs = self.offload.jobs();
         self.events.report(&mut counters);
-        self.control.send(ControlRequest::Counters(self.config.id, Box::new(counters)).into());
         self.control.send(FromShard::Snapshot {
             shard: self.config.id,
             stages: self.metrics.swap_stages(),
-            counters: Box::new(counters.released()),
+            counters: Box::new(counters),
         });
     }
 }

@@ -22,19 +22,16 @@ use crate::format::reencode::Target;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
-use crate::io::send_path::SendRates;
 use crate::log::Inspection;
 use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
 use crate::policy::compaction::CompactionConfig;
-use crate::policy::flush::FlushMethod;
-use crate::policy::prealloc::Prealloc;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
 use crate::shard::coordinator::call::{Call, ReturnAddress};
 use crate::shard::coordinator::groups_mailbox::GroupsMailbox;
 use crate::shard::coordinator::reply::CallReply;
-use crate::shard::counters::ShardCounters;
+use crate::shard::counters::Counters;
 use crate::shard::guard::Rights;
-use crate::shard::histograms::{Buckets, Counters, Stages};
+use crate::shard::histograms::{Buckets, Stages};
 use crate::shard::internal::{InternalCall, InternalError};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::upload::{Inventory, UploadCall};
@@ -127,7 +124,6 @@ pub enum ToShard {
         why: Arc<str>,
     },
     Alter(Handle, Box<TopicSettings>),
-    Learnt(Box<CalibrationUpdate>),
     /// The partition's log start offset was checkpointed; `None` if that failed.
     StartSaved(Handle, Option<Offset>),
     Compact(Handle, Box<CompactionOrder>),
@@ -181,8 +177,6 @@ pub enum ControlRequest {
     Limited { request: Box<FromShard>, rights: Rights },
     /// All shards have applied the change that this response acks.
     Respond(ReturnAddress, CallReply),
-    /// All counters of a shard. They precede its [`FromShard::Snapshot`].
-    Counters(ShardId, Box<ShardCounters>),
     /// The metrics thread asks for a snapshot.
     Scrape(oneshot::Sender<Scrape>),
     /// The metrics thread asks for the consumer lag.
@@ -204,15 +198,26 @@ impl From<ControlRequest> for FromShard {
 }
 
 /// The values that the control thread and the shards supply for one request of the metrics page.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Scrape {
-    pub snapshot: MetricsSnapshot,
-    /// All counters, by shard.
-    pub counters: Vec<ShardCounters>,
-    /// The busy time of the event loop's iterations, by shard.
-    pub iterations: Vec<Buckets>,
+    pub uptime: std::time::Duration,
+    /// The data directories, and whether each is online.
+    pub dirs: Vec<(PathBuf, bool)>,
+    /// The source of the metrics of topics and partitions.
+    pub catalogue: Arc<Catalogue>,
+    pub shards: Vec<ShardScrape>,
     /// The number of further shards that the machine has cores for.
     pub spare_cores: usize,
+}
+
+/// The counters and latency summaries of one shard.
+#[derive(Debug)]
+pub struct ShardScrape {
+    pub counters: Counters,
+    /// These are in the order of `STAGES`.
+    pub stages: Vec<Buckets>,
+    /// The busy time of the event loop's iterations.
+    pub iterations: Buckets,
 }
 
 /// The lag of all consumer groups, and the state of the transaction coordinator beside them.
@@ -332,16 +337,6 @@ pub struct ToCompact {
     pub clean_to: Option<i64>,
 }
 
-/// The results of a calibration, which versions up to 0.5.0 sent. Only `server` has an effect.
-#[derive(Clone, Debug)]
-pub struct CalibrationUpdate {
-    pub rates: Option<SendRates>,
-    /// The description of the server in hello responses.
-    pub server: String,
-    /// This has no effect. Version 0.2.0 had it.
-    pub storage: (Prealloc, FlushMethod),
-}
-
 /// A partition that was closed for a shutdown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Closed {
@@ -447,12 +442,8 @@ pub enum FromShard {
         handle: Handle,
         clean_to: i64,
     },
-    /// This has no effect. Versions up to 0.5.0 had a calibration thread.
-    Measured(Box<crate::io::probe::flush::FlushCosts>),
     /// The signal thread asks for a shutdown.
     StopAsked,
-    /// Asks for a snapshot.
-    FiguresAsked(oneshot::Sender<MetricsSnapshot>),
     Internal(ControlCall),
 }
 
@@ -464,21 +455,6 @@ impl FromShard {
         }
         ControlRequest::Limited { request: Box::new(self), rights }.into()
     }
-}
-
-/// The counters and latency summaries of all shards.
-#[derive(Clone, Debug, Default)]
-pub struct MetricsSnapshot {
-    pub uptime: std::time::Duration,
-    pub partitions: usize,
-    /// Partitions in each state of [`crate::shard::catalogue::STATE_NAMES`], in that order.
-    pub states: [usize; crate::shard::catalogue::STATE_NAMES.len()],
-    /// The data directories, and whether each is online.
-    pub dirs: Vec<(std::path::PathBuf, bool)>,
-    /// By shard; buckets in the order of [`crate::shard::histograms::STAGES`].
-    pub shards: Vec<(Counters, Vec<Buckets>)>,
-    /// The source of the metrics of topics.
-    pub catalogue: Arc<Catalogue>,
 }
 
 /// The sending end of a shard's mailbox.

@@ -2,14 +2,14 @@
 
 use std::collections::VecDeque;
 
-use super::counters::ShardCounters;
+use super::counters::Counters;
 use super::histograms::{Stage, Stages};
 use super::partitions::TotalsRefresh;
 use crate::types::Micros;
 
 #[derive(Default)]
 pub(super) struct ShardMetrics {
-    counters: ShardCounters,
+    counters: Counters,
     stages: Stages,
     /// Requested snapshots, oldest first: the refresh that each waits for, and its histograms.
     requested: VecDeque<(TotalsRefresh, Stages)>,
@@ -18,7 +18,7 @@ pub(super) struct ShardMetrics {
 impl ShardMetrics {
     /// Updates the counters: `metrics.count(|sum| sum.requests += 1)`.
     #[inline]
-    pub fn count(&mut self, add: impl FnOnce(&mut ShardCounters)) {
+    pub fn count(&mut self, add: impl FnOnce(&mut Counters)) {
         add(&mut self.counters);
     }
 
@@ -38,7 +38,7 @@ impl ShardMetrics {
         self.stages.record_iteration(busy);
     }
 
-    pub fn counters(&self) -> ShardCounters {
+    pub fn counters(&self) -> Counters {
         self.counters
     }
 

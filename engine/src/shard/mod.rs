@@ -311,11 +311,6 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Chooses a write and an `fdatasync` for the journal's commits, or else `RWF_DSYNC`.
-    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
-        self.partitions.flush_commits(uses_fdatasync);
-    }
-
     /// Lets the shard read remote segments, before it serves.
     pub fn use_downloads(&mut self, link: downloads::DownloadLink) {
         // The cached chunks take their descriptors from the share of the logs.

@@ -2,8 +2,8 @@
 
 use ringlog_kafka::stored::{GroupRecord, OFFSETS_TOPIC};
 
+use super::counters::RefusedFor;
 use super::error::RequestError;
-use super::histograms::RefusedFor;
 use crate::errors::ErrorCode;
 use crate::format::batch::{parse_header, scan};
 use crate::format::unpack::Unpacker;

@@ -9,10 +9,10 @@ use std::sync::LazyLock;
 
 use super::catalogue::{STATE_NOT_OPEN, TopicEntry};
 use super::connections::queue::RequestState;
+use super::counters::RefusedFor;
 use super::error::{RequestError, parse};
 use super::fetch::search::Search;
 use super::guard::{self, Rights};
-use super::histograms::RefusedFor;
 use super::ids::{ConnId, RequestId};
 use super::mailbox::FromShard;
 use super::produce::count_refused;

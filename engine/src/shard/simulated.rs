@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::mpsc::SyncSender;
 
 use super::brokers::cluster::Cluster;
-use super::counters::ShardCounters;
+use super::counters::Counters;
 use super::mailbox::{ControlBox, FromShard, ShardBox};
 use super::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
 use super::work::WorkBudget;
@@ -177,8 +177,8 @@ impl SimulatedShard {
     }
 
     /// The shard's own counters, without those of its logs and its engine.
-    pub fn counters(&self) -> ShardCounters {
-        ShardCounters { offloaded_jobs: self.shard.offload.jobs(), ..self.shard.metrics.counters() }
+    pub fn counters(&self) -> Counters {
+        Counters { offloaded_jobs: self.shard.offload.jobs(), ..self.shard.metrics.counters() }
     }
 
     pub fn pool(&self) -> &Pool {

@@ -249,7 +249,6 @@ impl<I: Io> Control<I> {
             // The send fails only if the cleaner has stopped waiting.
             FromShard::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
             FromShard::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
-            FromShard::Measured(_) => {}
             FromShard::OpenedAll { recovered, .. } => self.on_shard_recovered(&recovered),
             FromShard::StopAsked => self.stop(),
             FromShard::Stopped { closed, .. } => self.on_shard_stopped(&closed),

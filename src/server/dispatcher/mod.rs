@@ -26,8 +26,8 @@ use crate::protocol::offsets::InitProducerRequest;
 use crate::protocol::stats::{LagRequest, RemoteRequest, StatsRequest};
 use crate::shard::ReturnAddress;
 use crate::shard::guard::Rights;
+use crate::shard::mailbox::ShardBox;
 use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX};
-use crate::shard::mailbox::{Scrape, ShardBox};
 use crate::types::Micros;
 use work::Ticket;
 
@@ -98,8 +98,9 @@ impl Dispatcher {
             FromShard::Kafka(call) => {
                 self.pass_on(call.caller.address(), AdminBody::Kafka(call), rights);
             }
-            FromShard::Snapshot { shard, stages, .. } => self.stats.on_snapshot(shard, stages, now),
-            FromShard::FiguresAsked(to) => self.scrape(|all| drop(to.send(all.snapshot))),
+            FromShard::Snapshot { shard, stages, counters } => {
+                self.stats.on_snapshot(shard, stages, *counters, now)
+            }
             FromShard::Internal(ControlCall(request)) => self.on_internal(request, now),
             message => self.work.push(Work::Message(message)),
         }
@@ -161,11 +162,12 @@ impl Dispatcher {
             }
             ControlRequest::Limited { request, rights } => self.dispatch_for(*request, rights, now),
             ControlRequest::Respond(to, reply) => to.reply(&self.shards, reply),
-            ControlRequest::Counters(shard, counters) => self.stats.on_counters(shard, *counters),
-            // The send fails only if the scrape has timed out.
-            ControlRequest::Scrape(to) => self.scrape(|all| drop(to.send(all))),
-            ControlRequest::Lag(_) | ControlRequest::Inventory { .. }
+            // During startup and shutdown the reply channel is dropped, which yields a 503.
+            ControlRequest::Scrape(_)
+            | ControlRequest::Lag(_)
+            | ControlRequest::Inventory { .. }
                 if !self.published.is_serving() => {}
+            ControlRequest::Scrape(to) => self.stats.on_scrape(to),
             ControlRequest::Lag(to) => {
                 self.groups.request_lag(&self.shards, LagRecipient::Prometheus(to));
             }
@@ -174,13 +176,6 @@ impl Dispatcher {
                 drop(to.send(self.published.inventory(known, self.producer_ids.next())));
             }
             request => self.work.push(Work::Message(request.into())),
-        }
-    }
-
-    /// During startup and shutdown this drops `reply`, which yields a 503.
-    fn scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
-        if self.published.is_serving() {
-            self.stats.on_scrape(reply);
         }
     }
 

@@ -1,8 +1,9 @@
 //! Collects the shards' counters and histograms for Stats requests and Prometheus scrapes. A shard
 //! swaps its histograms for empty ones, so it never copies them or blocks.
 
-use std::sync::atomic::Ordering;
 use std::time::Instant;
+
+use tokio::sync::oneshot;
 
 use super::busiest::busiest;
 use crate::protocol::stats::{
@@ -10,16 +11,15 @@ use crate::protocol::stats::{
 };
 use crate::server::context::{Requester, encode};
 use crate::server::published::Published;
-use crate::shard::catalogue::STATE_NAMES;
-use crate::shard::counters::ShardCounters;
+use crate::shard::counters::Counters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::Stages;
-use crate::shard::mailbox::{MetricsSnapshot, Scrape, ShardBox, ToShard};
+use crate::shard::mailbox::{Scrape, ShardBox, ShardScrape, ToShard};
 use crate::types::{Micros, ShardId};
 
 enum Recipient {
     Client(Requester, StatsRequest, Rights),
-    Prometheus(Box<dyn FnOnce(Scrape) + Send>),
+    Prometheus(oneshot::Sender<Scrape>),
 }
 
 /// A request that waits for a snapshot from each of its shards.
@@ -35,7 +35,7 @@ pub(in crate::server) struct StatsCollector {
     spare_cores: usize,
     started: Instant,
     /// Each shard's totals up to its latest snapshot.
-    totals: Vec<(Stages, ShardCounters)>,
+    totals: Vec<(Stages, Counters)>,
     /// Empty histograms for the next swaps.
     spare: Vec<Stages>,
     pending: Vec<PendingRequest>,
@@ -73,9 +73,8 @@ impl StatsCollector {
         }
     }
 
-    pub fn on_scrape(&mut self, reply: impl FnOnce(Scrape) + Send + 'static) {
-        let recipient = Recipient::Prometheus(Box::new(reply));
-        self.request_snapshots(recipient, (0..self.shards.len()).collect());
+    pub fn on_scrape(&mut self, to: oneshot::Sender<Scrape>) {
+        self.request_snapshots(Recipient::Prometheus(to), (0..self.shards.len()).collect());
     }
 
     fn request_snapshots(&mut self, recipient: Recipient, shards: Vec<usize>) {
@@ -85,22 +84,20 @@ impl StatsCollector {
         self.pending.push(PendingRequest { recipient, missing: shards.clone(), shards });
     }
 
-    pub fn on_counters(&mut self, shard: ShardId, counters: ShardCounters) {
-        self.totals_of(shard).1 = counters;
-    }
-
-    fn totals_of(&mut self, shard: ShardId) -> &mut (Stages, ShardCounters) {
+    /// Snapshots carry no request id: each counts for the oldest request that lacks its shard.
+    pub fn on_snapshot(
+        &mut self,
+        shard: ShardId,
+        mut delta: Stages,
+        counters: Counters,
+        now: Micros,
+    ) {
         let shard = usize::from(shard.0);
         if self.totals.len() <= shard {
             self.totals.resize_with(shard + 1, Default::default);
         }
-        &mut self.totals[shard]
-    }
-
-    /// Snapshots carry no request id: each counts for the oldest request that lacks its shard.
-    pub fn on_snapshot(&mut self, shard: ShardId, mut delta: Stages, now: Micros) {
-        self.totals_of(shard).0.merge(&delta);
-        let shard = usize::from(shard.0);
+        self.totals[shard].0.merge(&delta);
+        self.totals[shard].1 = counters;
         if self.spare.len() < self.totals.len() {
             delta.clear();
             self.spare.push(delta);
@@ -115,12 +112,8 @@ impl StatsCollector {
                 Recipient::Client(to, request, rights) => {
                     self.respond(to, &request, &rights, &shards, now)
                 }
-                Recipient::Prometheus(reply) => reply(Scrape {
-                    snapshot: self.server_metrics(),
-                    spare_cores: self.spare_cores,
-                    iterations: self.totals.iter().map(|(it, _)| it.iteration_buckets()).collect(),
-                    counters: self.totals.iter().map(|(_, counters)| *counters).collect(),
-                }),
+                // The send fails only if the scrape has timed out.
+                Recipient::Prometheus(to) => drop(to.send(self.scrape())),
             }
         }
     }
@@ -136,7 +129,7 @@ impl StatsCollector {
         let totals = || shards.iter().filter_map(|&shard| self.totals.get(shard));
         let (mut counters, mut histograms) = (Vec::new(), Vec::new());
         if request.flags & flags::COUNTERS != 0 {
-            let mut sum = ShardCounters::default();
+            let mut sum = Counters::default();
             totals().for_each(|(_, counters)| sum.add(counters));
             counters = sum.named();
             counters.push(("spare_cores", self.spare_cores as u64));
@@ -144,7 +137,7 @@ impl StatsCollector {
         if request.flags & flags::HISTOGRAMS != 0 {
             let mut sum = Stages::default();
             totals().for_each(|(stages, _)| sum.merge(stages));
-            histograms = sum.export_all();
+            histograms = sum.export();
         }
         let histograms = histograms.iter().map(|(name, data)| Histogram { name, unit: "us", data });
         let partitions_max = request.partitions_max.map(|max| max.min(PARTITIONS_MAX));
@@ -159,21 +152,18 @@ impl StatsCollector {
         to.respond(&self.shards, encode(&response));
     }
 
-    fn server_metrics(&self) -> MetricsSnapshot {
-        let (catalogue, mut states) = (self.published.catalogue(), [0; STATE_NAMES.len()]);
-        for partition in catalogue.topics().iter().flat_map(|topic| &topic.partitions) {
-            states[partition.marks.state.load(Ordering::Relaxed) as usize] += 1;
-        }
-        let shards = self.totals.iter();
-        MetricsSnapshot {
-            states,
-            catalogue,
-            dirs: self.published.dirs(),
+    fn scrape(&self) -> Scrape {
+        let shards = self.totals.iter().map(|(stages, counters)| ShardScrape {
+            counters: *counters,
+            stages: stages.buckets(),
+            iterations: stages.iteration_buckets(),
+        });
+        Scrape {
             uptime: self.started.elapsed(),
-            partitions: states.iter().sum(),
-            shards: shards
-                .map(|(stages, counters)| (counters.released(), stages.buckets()))
-                .collect(),
+            dirs: self.published.dirs(),
+            catalogue: self.published.catalogue(),
+            shards: shards.collect(),
+            spare_cores: self.spare_cores,
         }
     }
 }

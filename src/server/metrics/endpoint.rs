@@ -264,7 +264,7 @@ impl PageCache {
         self.control.try_send(ControlRequest::Lag(to_lag).into()).ok()?;
         self.control.try_send(ControlRequest::Scrape(to_metrics).into()).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
-        let stall = stalls.update(&metrics.snapshot.catalogue, Instant::now());
+        let stall = stalls.update(&metrics.catalogue, Instant::now());
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);
         let (remote, expiry, started) = (self.remote.clone(), self.guard.expiry(), self.started);
         // On another thread, a hanging `statvfs` cannot fail the health checks, and the work can

@@ -1,5 +1,6 @@
 //! Renders metrics in the Prometheus text format. The shard defines the counters.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
 use prometheus_client::collector::Collector;
@@ -15,34 +16,29 @@ use super::{groups, remote, topics, transactions};
 use crate::io::host::volume;
 use crate::server::remote::RemoteMonitor;
 use crate::shard::catalogue::STATE_NAMES;
-use crate::shard::counters::{CounterKind, SHARD_COUNTERS, ShardCounters};
+use crate::shard::counters::{COUNTERS, CounterKind};
 use crate::shard::histograms::{BUCKETS_US, Buckets, STAGES};
-use crate::shard::mailbox::{LagReport, MetricsSnapshot, Scrape};
+use crate::shard::mailbox::{LagReport, Scrape};
 
 /// Families of counters whose names differ in their last words, each as one metric with a label:
 /// the prefix of the names, the metric, its label, and its help text.
-const LABELLED: [(&str, &str, &str, &str); 6] = [
+const LABELLED: [(&str, &str, &str, &str); 4] = [
     ("appends_", "appends", "route", "Appends, by their route to the disk."),
     ("syncs_", "syncs", "call", "Syncs of the shard, by system call."),
     ("produce_refused_", "produce_errors", "reason", "Produce requests refused, by reason."),
     ("fetch_bytes_", "fetch_sent_bytes", "path", "Fetched bytes, by fetch path."),
-    ("trial_bytes_", "fetch_trial_bytes", "path", "Always 0: fetch paths have no trials."),
-    ("trial_us_", "fetch_trial_seconds", "path", "Always 0: fetch paths have no trials."),
 ];
 
 /// Reads `/proc` and calls `statvfs`, so it may block.
 pub(super) fn text(
-    Scrape { snapshot: metrics, counters, iterations, spare_cores }: Scrape,
+    metrics: Scrape,
     lag: Option<LagReport>,
     stall: Duration,
     remote: Option<RemoteMonitor>,
     tls_expiry: Option<i64>,
     started: SystemTime,
 ) -> String {
-    with_process(
-        Page { metrics, counters, iterations, spare_cores, lag, stall, remote, tls_expiry },
-        started,
-    )
+    with_process(Page { metrics, lag, stall, remote, tls_expiry }, started)
 }
 
 pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String {
@@ -58,10 +54,7 @@ pub(super) fn with_process(page: impl Collector, started: SystemTime) -> String 
 
 #[derive(Debug)]
 struct Page {
-    metrics: MetricsSnapshot,
-    counters: Vec<ShardCounters>,
-    iterations: Vec<Buckets>,
-    spare_cores: usize,
+    metrics: Scrape,
     lag: Option<LagReport>,
     /// The longest stall of a last stable offset.
     stall: Duration,
@@ -95,13 +88,22 @@ impl Page {
         build.encode_info(&[("version", env!("CARGO_PKG_VERSION"))])?;
         let uptime = self.metrics.uptime.as_secs_f64();
         gauge(encoder, "uptime_seconds", "Time since the server's start.", uptime)?;
-        gauge(encoder, "partitions", "Partitions of all topics.", self.metrics.partitions as f64)?;
+        let mut states = [0; STATE_NAMES.len()];
+        for partition in self.metrics.catalogue.topics().iter().flat_map(|it| &it.partitions) {
+            states[partition.marks.state.load(Relaxed) as usize] += 1;
+        }
+        gauge(
+            encoder,
+            "partitions",
+            "Partitions of all topics.",
+            states.iter().sum::<u64>() as f64,
+        )?;
         let help = "Further shards that would have a core of their own.";
-        gauge(encoder, "spare_cores", help, self.spare_cores as u64)?;
+        gauge(encoder, "spare_cores", help, self.metrics.spare_cores as u64)?;
         let help =
             "Partitions by state, as in ringlog topic describe. Any state but open is a fault.";
-        let states = STATE_NAMES.iter().zip(self.metrics.states);
-        let states = states.map(|(state, count)| ([("state", *state)], count as u64));
+        let states = STATE_NAMES.iter().zip(states);
+        let states = states.map(|(state, count)| ([("state", *state)], count));
         gauges(encoder, "partitions_by_state", help, states)
     }
 
@@ -132,8 +134,8 @@ impl Page {
     }
 
     fn counters(&self, encoder: &mut DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let shards: Vec<_> = self.counters.iter().map(ShardCounters::named).collect();
-        for (at, (name, kind, help)) in SHARD_COUNTERS.iter().enumerate() {
+        let shards: Vec<_> = self.metrics.shards.iter().map(|it| it.counters.named()).collect();
+        for (at, (name, kind, help)) in COUNTERS.iter().enumerate() {
             let metric_type = match kind {
                 CounterKind::Total => MetricType::Counter,
                 CounterKind::Now => MetricType::Gauge,
@@ -157,17 +159,16 @@ impl Page {
 
     fn labelled_counters(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
         for (prefix, name, label, help) in LABELLED {
-            let per_unit = if in_seconds(prefix).1 { 1e6 } else { 1.0 };
             let mut samples = Vec::new();
-            for (shard, counters) in self.counters.iter().enumerate() {
-                for (counter, value) in counters.named() {
+            for (shard, scraped) in self.metrics.shards.iter().enumerate() {
+                for (counter, value) in scraped.counters.named() {
                     // Cold bytes are not a fetch path: each is also counted for its path.
                     let Some(kind) = counter.strip_prefix(prefix).filter(|kind| *kind != "cold")
                     else {
                         continue;
                     };
                     let labels = [("shard", shard.to_string()), (label, kind.to_owned())];
-                    samples.push((labels, value as f64 / per_unit));
+                    samples.push((labels, value as f64));
                 }
             }
             counters(encoder, name, help, samples)?;
@@ -179,9 +180,9 @@ impl Page {
         let help = "Time that requests spent in each stage.";
         let (name, histogram) = ("stage_duration_seconds", MetricType::Histogram);
         let mut family = encoder.encode_descriptor(name, help, None, histogram)?;
-        for (shard, (_, stages)) in self.metrics.shards.iter().enumerate() {
+        for (shard, scraped) in self.metrics.shards.iter().enumerate() {
             let shard = shard.to_string();
-            for (buckets, (_, stage)) in stages.iter().zip(STAGES) {
+            for (buckets, (_, stage)) in scraped.stages.iter().zip(STAGES) {
                 let labels = [("shard", shard.as_str()), ("stage", stage)];
                 encode_buckets(family.encode_family(&labels)?, buckets)?;
             }
@@ -189,8 +190,8 @@ impl Page {
         let help = "Busy time of each iteration of the event loop, during which requests wait.";
         let mut family =
             encoder.encode_descriptor("iteration_duration_seconds", help, None, histogram)?;
-        for (shard, buckets) in (0u64..).zip(&self.iterations) {
-            encode_buckets(family.encode_family(&[("shard", shard)])?, buckets)?;
+        for (shard, scraped) in (0u64..).zip(&self.metrics.shards) {
+            encode_buckets(family.encode_family(&[("shard", shard)])?, &scraped.iterations)?;
         }
         Ok(())
     }

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
     use crate::server::metrics::prometheus;
     use crate::shard::catalogue::{MarksNow, PartitionEntry, handle};
-    use crate::shard::mailbox::{MetricsSnapshot, Scrape};
+    use crate::shard::mailbox::Scrape;
     use crate::types::ShardId;
 
     #[test]
@@ -98,9 +98,7 @@ mod tests {
             Arc::new(TopicEntry { name, id, configs: Vec::new(), partitions: vec![partition] })
         };
         let catalogue = Arc::new(Catalogue::new((0..1007).map(topic).collect()));
-        let snapshot = MetricsSnapshot { catalogue, ..MetricsSnapshot::default() };
-        let metrics =
-            Scrape { snapshot, counters: Vec::new(), iterations: Vec::new(), spare_cores: 0 };
+        let metrics = Scrape { catalogue, ..Scrape::default() };
         let page = prometheus::text(metrics, None, Duration::ZERO, None, None, SystemTime::now());
         assert_eq!(page.matches("{topic=").count(), 7000);
         assert!(page.contains("\nringlog_topics_omitted 7\n"));

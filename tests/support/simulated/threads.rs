@@ -21,7 +21,7 @@ use ringlog_engine::log::Partition;
 use ringlog_engine::shard::DriveSetup;
 use ringlog_engine::shard::ShardConfig;
 use ringlog_engine::shard::catalogue::{Catalogue, PartitionEntry};
-use ringlog_engine::shard::counters::ShardCounters;
+use ringlog_engine::shard::counters::Counters;
 use ringlog_engine::shard::mailbox::{
     CompactionOrder, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
 };
@@ -49,7 +49,7 @@ struct ShardThread {
     mailbox: ShardBox,
     stalled_steps: u64,
     /// The shard's counters, which outlive it here.
-    counters: ShardCounters,
+    counters: Counters,
     fairness: Fairness,
 }
 
@@ -146,7 +146,7 @@ impl ShardThread {
             (setup.stop_syncfs_dirs, setup.stop_syncfs_flushes_min) =
                 (options.dirs.clone(), flushes);
         }
-        let (mailbox, counters) = (builder.mailbox.clone(), ShardCounters::default());
+        let (mailbox, counters) = (builder.mailbox.clone(), Counters::default());
         let listeners = Listeners { native: builder.address, kafka };
         (
             ShardThread {
@@ -351,8 +351,8 @@ impl Threads {
     }
 
     /// The sum of [`SimulatedShard::counters`].
-    pub fn counters(&self) -> ShardCounters {
-        let mut sum = ShardCounters::default();
+    pub fn counters(&self) -> Counters {
+        let mut sum = Counters::default();
         self.shards.iter().for_each(|thread| sum.add(&thread.counters));
         sum
     }

@@ -35,7 +35,7 @@ use std::sync::Arc;
 use super::ShardLimits;
 use super::catalogue::{Owner, handle_index};
 use super::context::Context;
-use super::counters::ShardCounters;
+use super::counters::Counters;
 use super::error::RequestError;
 use super::mailbox::{Closed, Recovered, TopicSettings};
 use crate::errors::ErrorCode;
@@ -363,7 +363,7 @@ impl Partitions {
     }
 
     /// The totals as of the last refresh.
-    pub fn totals(&self) -> ShardCounters {
+    pub fn totals(&self) -> Counters {
         let mut counters = *self.totals.counters();
         self.journals.add_gauges(&mut counters);
         counters.partitions_open = self.count() as u64;
@@ -378,10 +378,6 @@ impl Partitions {
     /// Makes the journal the flush method of the partitions that are opened from now on.
     pub fn use_journal(&mut self, config: JournalConfig) {
         self.journals.enable(config);
-    }
-
-    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
-        self.journals.flush_commits(uses_fdatasync);
     }
 
     pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::Slots;
 use crate::log::{LogCounters, Partition, RouteCounts};
-use crate::shard::counters::ShardCounters;
+use crate::shard::counters::Counters;
 
 /// The most partitions that one step of a refresh visits. Each costs several cache misses.
 const REFRESH_SLICE: usize = 32;
@@ -48,7 +48,7 @@ struct SlotTotals {
 #[derive(Debug, Default)]
 pub(super) struct Totals {
     slots: Vec<SlotTotals>,
-    counters: ShardCounters,
+    counters: Counters,
     index_bytes: usize,
     /// The slots whose share is stale, oldest first and without duplicates.
     changed: VecDeque<u32>,
@@ -72,9 +72,9 @@ impl PartitionTotals {
         PartitionTotals { log: partition.counters(), routes: partition.route_counts(), now }
     }
 
-    fn counters(&self) -> ShardCounters {
+    fn counters(&self) -> Counters {
         let PartitionTotals { log, routes, now } = self;
-        ShardCounters {
+        Counters {
             appends_in_place: routes.in_place(log.appends),
             appends_dsync: routes.dsync,
             appends_write_through: routes.write_through,
@@ -99,7 +99,7 @@ impl PartitionTotals {
             damaged_ranges: now.damaged_ranges,
             uncleanable_partitions: now.is_uncleanable.into(),
             producers_known: now.producers_known,
-            ..ShardCounters::default()
+            ..Counters::default()
         }
     }
 }
@@ -156,7 +156,7 @@ impl Totals {
     }
 
     /// The totals as of the last refresh.
-    pub fn counters(&self) -> &ShardCounters {
+    pub fn counters(&self) -> &Counters {
         &self.counters
     }
 

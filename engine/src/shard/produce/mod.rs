@@ -13,8 +13,9 @@ mod takeover;
 mod validation;
 
 use super::context::Context;
+use super::counters::RefusedFor;
 use super::error::RequestError;
-use super::histograms::{RefusedFor, Stage};
+use super::histograms::Stage;
 use super::ids::is_internal;
 use super::mailbox::TopicSettings;
 use super::partitions::{OpenPartition, Partitions};

@@ -29,7 +29,7 @@ use crate::policy::route::ShardLoad;
 use crate::policy::write_behind::WriteBehind;
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
-use crate::shard::counters::ShardCounters;
+use crate::shard::counters::Counters;
 use crate::shard::label::Label;
 use crate::shard::mailbox::PartitionSpec;
 use crate::types::{Micros, Offset};
@@ -129,8 +129,7 @@ struct Journal {
 pub(super) struct Journals {
     /// `None` if the flush method is not the journal.
     config: Option<JournalConfig>,
-    /// Commits are a write and an `fdatasync`: in all data directories, or else in those listed.
-    flushes_commits: bool,
+    /// In these data directories, a commit is a write and an `fdatasync`.
     flushed_commit_dirs: Vec<PathBuf>,
     journals: Vec<Journal>,
     /// The number of partitions that were ever linked.
@@ -142,11 +141,6 @@ pub(super) struct Journals {
 impl Journals {
     pub fn enable(&mut self, config: JournalConfig) {
         self.config = Some(config);
-    }
-
-    /// Applies to the journals that are created from now on.
-    pub fn flush_commits(&mut self, uses_fdatasync: bool) {
-        self.flushes_commits = uses_fdatasync;
     }
 
     pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {
@@ -167,7 +161,7 @@ impl Journals {
             let is_listed = self.flushed_commit_dirs.iter().any(|dir| dir == data_dir);
             self.journals.push(Journal {
                 index,
-                committer: Committer::new(index, self.flushes_commits || is_listed),
+                committer: Committer::new(index, is_listed),
                 files: JournalFiles::new(data_dir, cx.config.id.0, config),
                 pacer: CheckpointPacer::new(&config, spec.settings.log.direct),
                 flushing: Vec::new(),
@@ -331,7 +325,7 @@ impl Journals {
         self.journals.iter().map(|journal| journal.files.count()).sum()
     }
 
-    pub fn add_gauges(&self, counters: &mut ShardCounters) {
+    pub fn add_gauges(&self, counters: &mut Counters) {
         counters.journal_file_bytes = self.journals.iter().map(|one| one.files.file_bytes()).sum();
         counters.journal_live_bytes = self.journals.iter().map(|one| one.files.live_bytes()).sum();
     }
