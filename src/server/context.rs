@@ -10,8 +10,8 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::protocol::api::Message;
-use crate::shard::mailbox::{ShardBox, ToShard, Waiter};
-use crate::shard::{CallReply, ReturnAddress};
+use crate::shard::ReturnAddress;
+use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::types::{Micros, ShardId};
 
 pub(super) struct Context<I> {
@@ -24,27 +24,6 @@ pub(super) struct Context<I> {
     pub shards: Vec<ShardBox>,
 }
 
-/// A native request that a shard has forwarded, as the address for its response.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Requester {
-    pub shard: ShardId,
-    pub waiter: Waiter,
-}
-
-impl Requester {
-    pub(super) fn address(self) -> ReturnAddress {
-        ReturnAddress { shard: self.shard, waiter: self.waiter }
-    }
-
-    pub(super) fn respond(self, shards: &[ShardBox], result: AdminResult<Vec<u8>>) {
-        let to = self.address();
-        match result {
-            Ok(body) => to.reply(shards, CallReply::Frame(body)),
-            Err((code, why)) => to.fail(shards, code, &why),
-        }
-    }
-}
-
 impl<I> Context<I> {
     pub fn send(&self, shard: ShardId, message: ToShard) {
         self.shards[usize::from(shard.0)].send(message);
@@ -54,7 +33,7 @@ impl<I> Context<I> {
         self.shards.iter().for_each(|shard| shard.send(message()));
     }
 
-    pub fn respond(&self, to: Requester, result: AdminResult<Vec<u8>>) {
+    pub fn respond(&self, to: ReturnAddress, result: AdminResult<Vec<u8>>) {
         to.respond(&self.shards, result);
     }
 }

@@ -41,7 +41,7 @@ use crate::io::process::{affinity, heap, owner, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::DriveSetup;
 use crate::shard::Hello;
-use crate::shard::mailbox::{FromShard, MAILBOX_MESSAGES_MAX, ShardBox};
+use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToControl, ToDispatcher};
 use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
@@ -68,7 +68,7 @@ pub struct RunningServer {
     /// The Kafka address of each shard, for one listener after the other; empty without `--kafka`.
     pub kafka: Vec<SocketAddr>,
     metrics: Option<MetricsEndpoint>,
-    control: SyncSender<FromShard>,
+    control: SyncSender<ToDispatcher>,
     thread: JoinHandle<Result<(), RunError>>,
 }
 
@@ -81,7 +81,7 @@ impl RunningServer {
     /// Shuts the server down cleanly and waits for it to exit.
     pub fn stop(self) -> Result<(), RunError> {
         // This fails only if the control thread has already exited.
-        let _ = self.control.send(FromShard::StopAsked);
+        let _ = self.control.send(ToControl::StopAsked.into());
         self.wait()
     }
 
@@ -104,7 +104,7 @@ pub fn run(flags: Flags) -> Result<(), RunError> {
             tracing::info!("stopping: {stop}");
             on_signal.stopping();
             // This fails only if the control thread has already exited.
-            let _ = control.send(FromShard::StopAsked);
+            let _ = control.send(ToControl::StopAsked.into());
         })
         .map(|()| on_standby.iter().for_each(|notifier| notifier.standing_by()))
         .map_err(|errno| RunError::Failed(format!("watching for SIGTERM: {errno}")))
@@ -136,7 +136,7 @@ pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
 /// stopped.
 fn launch(
     flags: Flags,
-    before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError> + Send + 'static,
+    before_listening: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError> + Send + 'static,
 ) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
@@ -228,10 +228,10 @@ impl Timers {
 /// The body of the control thread.
 fn serve(
     mut config: ServerConfig,
-    sender: SyncSender<FromShard>,
-    messages: Receiver<FromShard>,
+    sender: SyncSender<ToDispatcher>,
+    messages: Receiver<ToDispatcher>,
     Reports { ready, readiness, remote, rules, certificates }: &Reports,
-    before_listening: impl FnOnce(SyncSender<FromShard>) -> Result<(), RunError>,
+    before_listening: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     switch_user(&config)?;
     let mut chosen = choose_engine(&config)?;
@@ -301,7 +301,7 @@ fn await_takeover(
     config: &ServerConfig,
     monitor: Option<&RemoteMonitor>,
     rules: &SharedRules,
-    messages: &Receiver<FromShard>,
+    messages: &Receiver<ToDispatcher>,
     watch_signals: impl FnOnce() -> Result<(), RunError>,
 ) -> Result<Option<Vec<OwnedFd>>, RunError> {
     let Some(monitor) = monitor.filter(|_| config.remote().is_some_and(|it| it.is_standby)) else {
@@ -309,15 +309,16 @@ fn await_takeover(
     };
     let reserved_ports = ports::reserve(config);
     watch_signals()?;
-    let is_stopped = || messages.try_iter().any(|it| matches!(it, FromShard::StopAsked));
+    let is_stopped =
+        || messages.try_iter().any(|it| matches!(it, ToDispatcher::Control(ToControl::StopAsked)));
     let has_taken_over = stand_by(config, monitor, rules, is_stopped).map_err(RunError::Failed)?;
     Ok(has_taken_over.then_some(reserved_ports))
 }
 
 fn start_dispatcher(
     control: &mut Control<SyscallIo>,
-    sender: &SyncSender<FromShard>,
-    messages: Receiver<FromShard>,
+    sender: &SyncSender<ToDispatcher>,
+    messages: Receiver<ToDispatcher>,
 ) -> Result<(DispatcherThread, Receiver<Work>), RunError> {
     DispatcherThread::start(control.take_dispatcher(sender.clone()), sender.clone(), messages)
         .map_err(|error| RunError::Failed(format!("starting the dispatcher: {error}")))
@@ -373,7 +374,7 @@ fn start_uploader(
     control: &mut Control<SyscallIo>,
     monitor: &Option<RemoteMonitor>,
     drives: &[DriveSetup],
-    sender: &SyncSender<FromShard>,
+    sender: &SyncSender<ToDispatcher>,
     shards: &[ShardBox],
 ) -> Result<Option<Uploader>, RunError> {
     control.set_remote_monitor(monitor.clone());
@@ -396,7 +397,7 @@ fn start_shards(
     chosen: &mut EngineChoice,
     tuning: &ShardTuning,
     certificates: Option<&Certificates>,
-    sender: &SyncSender<FromShard>,
+    sender: &SyncSender<ToDispatcher>,
 ) -> Result<ShardThreads, RunError> {
     tracing::info!("{}", config.layout.line(&config.cores));
     let may_fall_back = config.engine == EngineFlag::Auto && chosen.kind != EngineKind::Syscall;

@@ -29,7 +29,7 @@ use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
 use crate::shard::downloads::DownloadLink;
 use crate::shard::kafka::cluster::Cluster;
-use crate::shard::mailbox::{ControlBox, FromShard, ShardBox, ToShard};
+use crate::shard::mailbox::{ControlBox, ShardBox, ToControl, ToDispatcher, ToShard};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
 use crate::shard::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
@@ -90,7 +90,7 @@ impl ShardThreads {
         chosen: &EngineChoice,
         tuning: &ShardTuning,
         certificates: Option<&Certificates>,
-        control: &SyncSender<FromShard>,
+        control: &SyncSender<ToDispatcher>,
     ) -> Result<ShardThreads, RunError> {
         let mut threads = ShardThreads::default();
         threads.logins = LoginThreads::start(config, certificates)?;
@@ -178,7 +178,7 @@ struct ShardThread {
     kind: EngineKind,
     tuning: ShardTuning,
     security: Option<ShardSecurity>,
-    control: SyncSender<FromShard>,
+    control: SyncSender<ToDispatcher>,
     ready: SyncSender<Result<ShardReady, RunError>>,
     start_signal: Receiver<StartSignal>,
 }
@@ -200,7 +200,7 @@ impl ShardThread {
             Ok(Err(why)) => why,
             Err(_) => "it panicked; see the log above".to_string(),
         };
-        let _ = control.send(FromShard::Failed { shard: id, why });
+        let _ = control.send(ToControl::Failed { shard: id, why }.into());
     }
 
     fn run_on_syscalls(self) -> Result<(), String> {

@@ -23,7 +23,8 @@ use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_engine::log::ClosedSegments;
 use ringlog_engine::policy::compaction::{CleanerOffsets, CleanerSegment};
 use ringlog_engine::shard::mailbox::{
-    CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard, TopicSettings,
+    CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
+    TopicSettings,
 };
 use ringlog_wire::types::{Handle, ShardId};
 
@@ -85,7 +86,9 @@ impl Log {
         let mut removed = None;
         let mut others = |_| {
             for message in for_control.try_iter() {
-                let FromShard::CompactionAsked(to) = message else { continue };
+                let ToDispatcher::Control(ToControl::CompactionAsked(to)) = message else {
+                    continue;
+                };
                 to.send(vec![to_compact(self.dir.path(), settings)]).unwrap();
             }
             for message in for_shard.try_iter() {

@@ -11,7 +11,7 @@ use super::error::RequestError;
 use super::ids::RequestId;
 use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
 use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{ControlRequest, FromShard, ToShard};
+use super::mailbox::{ToControl, ToDispatcher, ToShard};
 use super::remote_acks::HeldResponse;
 use super::response::Response;
 use super::stalls::Activity;
@@ -69,7 +69,7 @@ impl<I: Io> Shard<I> {
     }
 
     fn handle_message(&mut self, message: ToShard) {
-        let (shard, now) = (self.config.id, self.events.now());
+        let (now, is_stopping) = (self.events.now(), self.is_stopping());
         let is_opening = matches!(self.lifecycle, Lifecycle::Opening);
         let (ShardRefs { cx, connections, partitions, guard }, parts) = &mut self.split();
         if is_opening && !matches!(message, ToShard::Open(_)) {
@@ -78,10 +78,7 @@ impl<I: Io> Shard<I> {
         match message {
             ToShard::Open(spec) if is_opening => partitions.open_at_start(cx, spec),
             ToShard::Open(spec) => partitions.open(cx, spec),
-            ToShard::OpenedAll => {
-                let recovered = partitions.recovered();
-                self.control.send(FromShard::OpenedAll { shard, recovered });
-            }
+            ToShard::OpenedAll => cx.control.send(ToControl::OpenedAll(partitions.recovered())),
             ToShard::Serve => {
                 connections.serve(cx);
                 // The next iteration answers the first roll call of the lease.
@@ -93,7 +90,7 @@ impl<I: Io> Shard<I> {
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
             ToShard::Compact(handle, order) => partitions.compact(cx, handle, *order),
-            ToShard::Upload(call) => partitions.upload(call.0, now, cx.events.wall()),
+            ToShard::Upload(order) => partitions.upload(*order, now, cx.events.wall()),
             ToShard::RemoveNow => partitions.remove_now(),
             ToShard::Catalogue(catalogue) => {
                 guard.forget_verdicts();
@@ -105,11 +102,24 @@ impl<I: Io> Shard<I> {
                 guard.set_rules(rules);
             }
             ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
-            ToShard::Reply { to, error: ErrorCode::None, body } => {
+            ToShard::Reply { to, result: Ok(CallReply::Frame(body)) } => {
                 connections.respond(RequestId::of(to), Response::Bytes(body));
             }
-            ToShard::Reply { to, error, body } => {
-                self.call_failed(to, RequestError::new(error, String::from_utf8_lossy(&body)));
+            ToShard::Reply { to, result: Ok(typed) } => self.call_answered(to, typed),
+            ToShard::Reply { to, result: Err(error) } => {
+                self.call_failed(to, RequestError::new(error.code, error.why));
+            }
+            ToShard::Barrier(held) => {
+                if let Some((to, response)) = Arc::into_inner(held) {
+                    self.control.send(ToDispatcher::Respond(to, response));
+                }
+            }
+            ToShard::Inspected { .. } | ToShard::Uncleanable(_) if is_stopping => {}
+            ToShard::Inspected { handle, base, result } => {
+                partitions.with(handle, |open| open.log_mut().inspected(base, result));
+            }
+            ToShard::Uncleanable(handle) => {
+                partitions.with(handle, |open| open.log_mut().give_up_compaction());
             }
             ToShard::Internal(call) => self.internal_call(*call),
             ToShard::Snapshot(empty) => {
@@ -120,7 +130,7 @@ impl<I: Io> Shard<I> {
     }
 
     fn internal_call(&mut self, InternalCall { request, reply }: InternalCall) {
-        let is_stopping = matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended);
+        let is_stopping = self.is_stopping();
         let (refs, parts) = &mut self.split();
         match request {
             InternalRequest::Respond { to, reply: answer } => {
@@ -131,11 +141,6 @@ impl<I: Io> Shard<I> {
                 let response = HeldResponse::Coordinator(to, answer);
                 parts.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
                 reply.send(Ok(InternalReply::Done));
-            }
-            InternalRequest::Barrier(held) => {
-                if let Some((to, response)) = Arc::into_inner(held) {
-                    self.control.send(ControlRequest::Respond(to, response).into());
-                }
             }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
@@ -148,12 +153,6 @@ impl<I: Io> Shard<I> {
             InternalRequest::Suspect { handle, suspect } => {
                 refs.partitions.with(handle, |open| open.log_mut().suspect(suspect));
                 reply.send(Ok(InternalReply::Done));
-            }
-            InternalRequest::Inspected { handle, base, result } => {
-                refs.partitions.with(handle, |open| open.log_mut().inspected(base, result));
-            }
-            InternalRequest::Uncleanable(handle) => {
-                refs.partitions.with(handle, |open| open.log_mut().give_up_compaction());
             }
             InternalRequest::Grant(grants) => {
                 markers::grant(refs, &grants);
@@ -226,7 +225,7 @@ impl<I: Io> Shard<I> {
         counters.recovery_cut_bytes = recovered.cut_bytes;
         counters.offloaded_jobs = self.offload.jobs();
         self.events.report(&mut counters);
-        self.control.send(FromShard::Snapshot {
+        self.control.send(ToDispatcher::Snapshot {
             shard: self.config.id,
             stages: self.metrics.swap_stages(),
             counters: Box::new(counters),

@@ -4,17 +4,14 @@
 //! Each request brings a channel for its one reply, so the shard never blocks. A sender waits for
 //! its replies before it sends more, which bounds the shard's queues.
 
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use super::coordinator::call::ReturnAddress;
 use super::coordinator::reply::CallReply;
 use super::error::RequestError;
 use crate::errors::ErrorCode;
 use crate::format::damage::Suspect;
-use crate::io::Errno;
-use crate::log::{Findings, Waiter};
-use crate::types::{Handle, Offset};
+use crate::log::Waiter;
+use crate::types::Handle;
 
 #[derive(Debug)]
 pub enum InternalRequest {
@@ -25,10 +22,6 @@ pub enum InternalRequest {
     Read { handle: Handle, offset: i64, batch_bytes_max: usize },
     /// Reports bytes of a log that have a wrong checksum, or that could not be read.
     Suspect { handle: Handle, suspect: Suspect },
-    /// Delivers the result of an inspection of the segment at `base`.
-    Inspected { handle: Handle, base: Offset, result: Result<Findings, Errno> },
-    /// The cleaner skips this log until the next restart.
-    Uncleanable(Handle),
     /// Asks for the offsets at which these leader epochs end.
     EpochEnds(Vec<PartitionEpoch>),
     /// Lets producers begin their transactions in partitions. The reply comes at once.
@@ -36,13 +29,10 @@ pub enum InternalRequest {
     /// Ends transactions. The reply comes when each marker is durable or has failed, and the shard
     /// then wakes the coordinator's thread, which does not wait for it.
     Markers(Vec<PartitionMarker>),
-    /// Passes on a large or typed response. The reply confirms that the shard has taken it.
+    /// Passes on a large response. The reply confirms that the shard has taken it.
     Respond { to: Waiter, reply: CallReply },
     /// The same, for a response that must wait until the bucket has the internal topics' records.
     RespondWhenCopied { to: Waiter, reply: CallReply },
-    /// Holds a response until all shards have handled their earlier messages. The last one returns
-    /// it to the control thread.
-    Barrier(Arc<(ReturnAddress, CallReply)>),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -125,21 +115,16 @@ impl InternalCall {
     /// The receiver is disconnected if the shard ends without a reply.
     pub fn new(request: InternalRequest) -> (Box<InternalCall>, Receiver<InternalResult>) {
         let (sender, receiver) = sync_channel(1);
-        (Box::new(InternalCall { request, reply: ReplySender(Some(sender)) }), receiver)
-    }
-
-    /// A request whose sender needs no reply.
-    pub fn one_way(request: InternalRequest) -> Box<InternalCall> {
-        Box::new(InternalCall { request, reply: ReplySender(None) })
+        (Box::new(InternalCall { request, reply: ReplySender(sender) }), receiver)
     }
 }
 
 #[derive(Debug)]
-pub(super) struct ReplySender(Option<SyncSender<InternalResult>>);
+pub(super) struct ReplySender(SyncSender<InternalResult>);
 
 impl ReplySender {
     pub fn send(self, result: InternalResult) {
         // A thread that has ended needs no reply.
-        let _ = self.0.map(|sender| sender.try_send(result));
+        let _ = self.0.try_send(result);
     }
 }

@@ -4,9 +4,6 @@
 //! (see `mailbox_wait`), and any other thread blocks. Clients' appends and fetches never cross
 //! shards: a client that asks the wrong shard is redirected. Only those for internal topics do: see
 //! `internal`.
-//!
-//! [`ToShard`] and [`FromShard`] are released, and get no more variants. A new message to a shard
-//! is an `InternalRequest`, and one to the control thread a `ControlRequest`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,13 +14,13 @@ use tokio::sync::oneshot;
 use crate::access::AccessRules;
 use crate::compaction::filter::LastBatch;
 use crate::compaction::{NewSegment, OldSegment, PassResult};
-use crate::errors::ErrorCode;
+use crate::format::damage::Suspect;
 use crate::format::reencode::Target;
-use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
-use crate::log::Inspection;
+use crate::io::{Errno, Io};
 use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
+use crate::log::{Findings, Inspection};
 use crate::policy::compaction::CompactionConfig;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
 use crate::shard::coordinator::call::{Call, ReturnAddress};
@@ -32,9 +29,9 @@ use crate::shard::coordinator::reply::CallReply;
 use crate::shard::counters::Counters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::{Buckets, Stages};
-use crate::shard::internal::{InternalCall, InternalError};
+use crate::shard::internal::{InternalCall, InternalError, InternalRequest};
 use crate::shard::mailbox_wait::WaitFlag;
-use crate::shard::upload::{Inventory, UploadCall};
+use crate::shard::upload::{Inventory, UploadOrder};
 use crate::types::{Handle, Offset, ShardId};
 
 pub use super::config::MAILBOX_MESSAGES_MAX;
@@ -110,6 +107,7 @@ impl PartitionSpec {
     }
 }
 
+/// A message to a shard.
 #[derive(Debug)]
 pub enum ToShard {
     Open(Box<PartitionSpec>),
@@ -135,19 +133,36 @@ pub enum ToShard {
     /// The response to a forwarded request.
     Reply {
         to: Waiter,
-        error: ErrorCode,
-        body: Vec<u8>,
+        result: Result<CallReply, InternalError>,
     },
+    /// Holds a response until all shards have handled their earlier messages. The last one returns
+    /// it to the dispatcher.
+    Barrier(Arc<(ReturnAddress, CallReply)>),
+    /// The result of an inspection of the segment at `base`.
+    Inspected {
+        handle: Handle,
+        base: Offset,
+        result: Result<Findings, Errno>,
+    },
+    /// The cleaner skips this log until the next restart.
+    Uncleanable(Handle),
     /// The shard sends its histograms and counters, and continues with these empty histograms.
     Snapshot(Stages),
     /// The shard closes every partition, sends the last responses, reports and exits.
     Stop,
-    /// A request from the thread that owns an internal topic.
+    /// A request that has a reply, mostly from the thread that owns an internal topic.
     Internal(Box<InternalCall>),
     /// A request from the upload thread.
-    Upload(Box<UploadCall>),
+    Upload(Box<UploadOrder>),
     /// The users and ACLs. A server with logins sends them before `Serve`, and after each change.
     Access(Arc<AccessRules>),
+}
+
+impl ToShard {
+    /// Reports suspect bytes of a log, without waiting for the shard.
+    pub fn suspect(handle: Handle, suspect: Suspect) -> ToShard {
+        ToShard::Internal(InternalCall::new(InternalRequest::Suspect { handle, suspect }).0)
+    }
 }
 
 /// A compacted topic in which the server keeps state of its own.
@@ -158,44 +173,6 @@ pub struct InternalTopic {
 }
 
 pub(crate) type PreparedTopic = Result<Arc<TopicEntry>, InternalError>;
-
-/// A message to the control thread whose kinds are private.
-#[derive(Debug)]
-pub struct ControlCall(pub ControlRequest);
-
-#[derive(Debug)]
-pub enum ControlRequest {
-    /// Creates the topic, or adds the settings that it lacks.
-    PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
-    /// The transaction coordinator asks for a producer id.
-    NewProducerId(SyncSender<Result<i64, InternalError>>),
-    /// The transaction coordinator has read its topic. This is the highest producer id in it.
-    ProducerIdsLoaded(Option<i64>),
-    /// The tombstones for all offsets in the deleted topics with these ids are durable.
-    OffsetsDeleted(Vec<[u8; 16]>),
-    /// A request that a shard forwards for a client that does not have all rights.
-    Limited { request: Box<FromShard>, rights: Rights },
-    /// All shards have applied the change that this response acks.
-    Respond(ReturnAddress, CallReply),
-    /// The metrics thread asks for a snapshot.
-    Scrape(oneshot::Sender<Scrape>),
-    /// The metrics thread asks for the consumer lag.
-    Lag(oneshot::Sender<LagReport>),
-    /// The upload thread asks for the topics, unless it has this revision of them.
-    Inventory { known: u64, to: oneshot::Sender<Inventory> },
-    /// A cleaner has reported the last pass of its round, so their offsets may be checkpointed.
-    CompactionRoundEnded,
-    /// A log has suspect bytes. The result goes to its shard.
-    Inspect { shard: ShardId, handle: Handle, inspection: Box<Inspection> },
-    /// The control thread has ended.
-    EndDispatcher,
-}
-
-impl From<ControlRequest> for FromShard {
-    fn from(request: ControlRequest) -> FromShard {
-        FromShard::Internal(ControlCall(request))
-    }
-}
 
 /// The values that the control thread and the shards supply for one request of the metrics page.
 #[derive(Debug, Default)]
@@ -384,77 +361,76 @@ impl Recovered {
     }
 }
 
+/// A message to the dispatcher. It answers what needs no disk work, and passes the rest on.
 #[derive(Debug)]
-pub enum FromShard {
+pub enum ToDispatcher {
+    /// A client's native request that a shard forwards.
+    Native { from: ReturnAddress, api: u8, body: Vec<u8>, rights: Rights },
+    /// A client's Kafka request that a shard forwards.
+    Kafka { call: Box<Call>, rights: Rights },
+    /// All shards have applied the change that this response acks.
+    Respond(ReturnAddress, CallReply),
+    /// A shard's counters, and its latencies since the last snapshot.
+    Snapshot { shard: ShardId, stages: Stages, counters: Box<Counters> },
+    /// The transaction coordinator asks for a producer id.
+    NewProducerId(SyncSender<Result<i64, InternalError>>),
+    /// The transaction coordinator has read its topic. This is the highest producer id in it.
+    ProducerIdsLoaded(Option<i64>),
+    /// The metrics thread asks for the metrics of all shards.
+    Scrape(oneshot::Sender<Scrape>),
+    /// The metrics thread asks for the consumer lag.
+    Lag(oneshot::Sender<LagReport>),
+    /// The upload thread asks for the topics, unless it has this revision of them.
+    Inventory { known: u64, to: oneshot::Sender<Inventory> },
+    /// The dispatcher passes this on, which keeps its order with the clients' requests.
+    Control(ToControl),
+    /// The control thread has ended, so the dispatcher's thread exits.
+    Exit,
+}
+
+impl From<ToControl> for ToDispatcher {
+    fn from(message: ToControl) -> ToDispatcher {
+        ToDispatcher::Control(message)
+    }
+}
+
+/// A report or a request of one of the server's threads to the control thread.
+#[derive(Debug)]
+pub enum ToControl {
     Opened {
-        shard: ShardId,
         handle: Handle,
         /// The greatest producer id in the log (-1 for none), or why the partition is offline.
         result: Result<i64, String>,
     },
-    OpenedAll {
-        shard: ShardId,
-        recovered: Recovered,
-    },
-    Dropped {
-        shard: ShardId,
-        handle: Handle,
-    },
+    /// A shard has opened all partitions of the start-up.
+    OpenedAll(Recovered),
+    /// The partition of a deleted topic is closed.
+    Dropped(Handle),
     /// Asks for a checkpoint of the log start offset in the partition's marks. The reply is
     /// [`ToShard::StartSaved`].
-    SaveStart {
-        shard: ShardId,
-        handle: Handle,
-    },
-    Request {
-        shard: ShardId,
-        waiter: Waiter,
-        api: u8,
-        body: Vec<u8>,
-    },
-    /// A Kafka request that the shard forwards.
-    Kafka(Box<Call>),
+    SaveStart { shard: ShardId, handle: Handle },
     /// A write or flush of this partition failed: its directory may have failed, too.
-    Poisoned {
-        handle: Handle,
-    },
+    Poisoned(Handle),
     /// Appends fail because their disk is full. This is repeated every second.
     LacksSpace,
-    Snapshot {
-        shard: ShardId,
-        /// Latencies since the last snapshot.
-        stages: Stages,
-        counters: Box<Counters>,
-    },
-    Stopped {
-        shard: ShardId,
-        closed: Vec<Closed>,
-    },
+    /// A log has suspect bytes. The reply is [`ToShard::Inspected`].
+    Inspect { shard: ShardId, handle: Handle, inspection: Box<Inspection> },
+    /// A shard has ended, after it has closed these partitions.
+    Stopped(Vec<Closed>),
     /// The shard's thread exited unexpectedly.
-    Failed {
-        shard: ShardId,
-        why: String,
-    },
+    Failed { shard: ShardId, why: String },
     /// The log cleaner asks for the compacted partitions.
     CompactionAsked(SyncSender<Vec<ToCompact>>),
     /// A log was compacted up to this offset.
-    Compacted {
-        handle: Handle,
-        clean_to: i64,
-    },
-    /// The signal thread asks for a shutdown.
+    Compacted { handle: Handle, clean_to: i64 },
+    /// A cleaner has reported the last pass of its round, so their offsets may be checkpointed.
+    CompactionRoundEnded,
+    /// The coordinator needs the topic created, or the settings added that it lacks.
+    PrepareTopic { topic: InternalTopic, reply: SyncSender<PreparedTopic> },
+    /// The tombstones for all offsets in the deleted topics with these ids are durable.
+    OffsetsDeleted(Vec<[u8; 16]>),
+    /// A signal, or the loss of the bucket to a successor, asks for a shutdown.
     StopAsked,
-    Internal(ControlCall),
-}
-
-impl FromShard {
-    /// Attaches a client's rights to its forwarded request.
-    pub(super) fn limited_to(self, rights: Rights) -> FromShard {
-        if rights.is_unrestricted() {
-            return self;
-        }
-        ControlRequest::Limited { request: Box::new(self), rights }.into()
-    }
 }
 
 /// The sending end of a shard's mailbox.
@@ -501,13 +477,13 @@ impl ShardBox {
 /// A shard's sending end of the control thread's mailbox. It never blocks.
 #[derive(Debug)]
 pub struct ControlBox {
-    sender: SyncSender<FromShard>,
+    sender: SyncSender<ToDispatcher>,
     /// Messages that did not fit the mailbox, in order.
-    held: std::collections::VecDeque<FromShard>,
+    held: std::collections::VecDeque<ToDispatcher>,
 }
 
 impl ControlBox {
-    pub fn new(sender: SyncSender<FromShard>) -> ControlBox {
+    pub fn new(sender: SyncSender<ToDispatcher>) -> ControlBox {
         ControlBox { sender, held: std::collections::VecDeque::new() }
     }
 
@@ -517,8 +493,8 @@ impl ControlBox {
         self.held.is_empty()
     }
 
-    pub fn send(&mut self, message: FromShard) {
-        self.held.push_back(message);
+    pub fn send(&mut self, message: impl Into<ToDispatcher>) {
+        self.held.push_back(message.into());
         self.push_held();
     }
 

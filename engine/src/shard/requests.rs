@@ -14,7 +14,7 @@ use super::error::{RequestError, parse};
 use super::fetch::search::Search;
 use super::guard::{self, Rights};
 use super::ids::{ConnId, RequestId};
-use super::mailbox::FromShard;
+use super::mailbox::ToDispatcher;
 use super::produce::count_refused;
 use super::produce::request::append_native;
 use super::queued_fetch::QueuedFetch;
@@ -22,7 +22,7 @@ use super::response::Response;
 use super::stalls::Activity;
 use super::transactions::native;
 use super::work::{Continuation, cost};
-use super::{Shard, kafka};
+use super::{ReturnAddress, Shard, kafka};
 use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
 use crate::io::Io;
@@ -254,9 +254,8 @@ impl<I: Io> Shard<I> {
             _ if !self.control.has_room() => return Err(control_is_busy()),
             _ => {
                 self.push(id, header, RequestState::Deferred);
-                let (shard, body) = (self.config.id, body.to_vec());
-                let request = FromShard::Request { shard, waiter, api: header.api, body };
-                self.control.send(request.limited_to(rights));
+                let (from, body) = (ReturnAddress { shard: self.config.id, waiter }, body.to_vec());
+                self.control.send(ToDispatcher::Native { from, api: header.api, body, rights });
             }
         }
         Ok(())

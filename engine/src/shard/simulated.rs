@@ -9,7 +9,7 @@ use std::sync::mpsc::SyncSender;
 
 use super::brokers::cluster::Cluster;
 use super::counters::Counters;
-use super::mailbox::{ControlBox, FromShard, ShardBox};
+use super::mailbox::{ControlBox, ShardBox, ToDispatcher};
 use super::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
 use super::work::WorkBudget;
 use super::{FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
@@ -61,7 +61,11 @@ impl ShardBuilder {
         }
     }
 
-    pub fn new(world: &World, config: ShardConfig, control: SyncSender<FromShard>) -> ShardBuilder {
+    pub fn new(
+        world: &World,
+        config: ShardConfig,
+        control: SyncSender<ToDispatcher>,
+    ) -> ShardBuilder {
         let mut io = world.engine();
         let ((listener, address), (mailbox, inbox)) = (listen(&mut io), ShardBox::new(io.waker()));
         let setup = ShardSetup {

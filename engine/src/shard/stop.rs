@@ -1,7 +1,7 @@
 //! Graceful shutdown: no new requests, every partition flushes and closes, the last responses are
 //! sent. Only connections have a deadline; the logs take as long as the disk needs.
 
-use super::mailbox::FromShard;
+use super::mailbox::ToControl;
 use super::{Lifecycle, Shard};
 use crate::io::{Errno, Io, Wait};
 use crate::types::Micros;
@@ -10,8 +10,12 @@ use crate::types::Micros;
 const CLOSE_TIMEOUT: Micros = Micros(1_000_000);
 
 impl<I: Io> Shard<I> {
+    pub(super) fn is_stopping(&self) -> bool {
+        matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended)
+    }
+
     pub(super) fn begin_stop(&mut self) {
-        if matches!(self.lifecycle, Lifecycle::Stopping { .. } | Lifecycle::Ended) {
+        if self.is_stopping() {
             return;
         }
         let now = self.events.now();
@@ -62,7 +66,7 @@ impl<I: Io> Shard<I> {
         let is_quiet = all_closed && self.events.has_no_backlog();
         if is_stuck || are_logs_closed && (is_quiet || is_due && is_late) {
             let closed = self.partitions.take_closed();
-            self.control.send(FromShard::Stopped { shard: self.config.id, closed });
+            self.control.send(ToControl::Stopped(closed));
             self.lifecycle = Lifecycle::Ended;
             self.partitions.lease().inspect(|gate| gate.end(self.config.id));
         }

@@ -51,9 +51,6 @@ impl CutSignal {
 
 /// A request from the upload thread to a shard.
 #[derive(Debug)]
-pub struct UploadCall(pub UploadOrder);
-
-#[derive(Debug)]
 pub enum UploadOrder {
     /// Asks for views of these logs. Like all answers here, one is `None` if its log is not open.
     Survey {

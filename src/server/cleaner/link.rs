@@ -3,13 +3,12 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
 
-use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::mailbox::{
-    CompactionOrder, FromShard, LogToCompact, ShardBox, ToCompact, ToShard,
+    CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
 };
 
 pub(super) struct Mailboxes {
-    pub control: SyncSender<FromShard>,
+    pub control: SyncSender<ToDispatcher>,
     pub shards: Vec<ShardBox>,
     /// The longest that the cleaner blocks without calling [`Link::sleep`].
     pub timeout: Duration,
@@ -29,12 +28,13 @@ impl Link<'_> {
     /// Asks the control thread for all compacted logs and their settings.
     pub fn compacted_logs(&mut self) -> Vec<ToCompact> {
         let (to, answer) = sync_channel(1);
-        self.send_to_control(FromShard::CompactionAsked(to));
+        self.send_to_control(ToControl::CompactionAsked(to));
         self.receive(&answer).unwrap_or_default()
     }
 
     /// Retries while the control thread's mailbox is full. Drops the message on shutdown.
-    pub fn send_to_control(&mut self, mut message: FromShard) {
+    pub fn send_to_control(&mut self, message: ToControl) {
+        let mut message = message.into();
         while let Err(TrySendError::Full(back)) = self.mailboxes.control.try_send(message) {
             if (self.sleep)(self.mailboxes.timeout) {
                 return;
@@ -52,15 +52,12 @@ impl Link<'_> {
     }
 
     pub fn order(&self, log: &ToCompact, order: CompactionOrder) {
-        if let Some(shard) = self.mailboxes.shards.get(usize::from(log.shard.0)) {
-            shard.send(ToShard::Compact(log.handle, Box::new(order)));
-        }
+        self.tell(log, ToShard::Compact(log.handle, Box::new(order)));
     }
 
-    /// Sends a log's shard a request that has no reply.
-    pub fn tell(&self, log: &ToCompact, request: InternalRequest) {
+    pub fn tell(&self, log: &ToCompact, message: ToShard) {
         if let Some(shard) = self.mailboxes.shards.get(usize::from(log.shard.0)) {
-            shard.send(ToShard::Internal(InternalCall::one_way(request)));
+            shard.send(message);
         }
     }
 

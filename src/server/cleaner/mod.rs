@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::shard::DriveSetup;
-use crate::shard::mailbox::{FromShard, ShardBox};
+use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use link::Mailboxes;
 use rounds::CleanerShare;
 pub(super) use rounds::Rounds;
@@ -38,7 +38,7 @@ impl Cleaner {
     pub fn start(
         config: &ServerConfig,
         drives: &[DriveSetup],
-        control: &SyncSender<FromShard>,
+        control: &SyncSender<ToDispatcher>,
         shards: &[ShardBox],
     ) -> Cleaner {
         let is_stopped = Arc::new(AtomicBool::new(false));

@@ -25,9 +25,8 @@ use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, clean
 use crate::server::config::ServerConfig;
 use crate::shard::DriveSetup;
 use crate::shard::catalogue::handle_index;
-use crate::shard::internal::InternalRequest;
 use crate::shard::mailbox::{
-    CompactionOrder, ControlRequest, FromShard, LogToCompact, ShardBox, ToCompact,
+    CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
 };
 use crate::types::Handle;
 
@@ -102,7 +101,7 @@ impl Rounds {
     /// Creates a cleaner that never blocks, for the simulator.
     pub(crate) fn simulated(
         config: &ServerConfig,
-        control: SyncSender<FromShard>,
+        control: SyncSender<ToDispatcher>,
         shards: Vec<ShardBox>,
         memory_bytes: usize,
     ) -> Rounds {
@@ -143,7 +142,7 @@ impl Rounds {
             };
         }
         if has_progress {
-            link.send_to_control(ControlRequest::CompactionRoundEnded.into());
+            link.send_to_control(ToControl::CompactionRoundEnded);
         }
         has_progress && !link.is_stopped()
     }
@@ -161,7 +160,7 @@ impl Failures {
         {
             *suspicions += 1;
             tracing::error!("{name} is not compacted this time: {error}");
-            link.tell(log, InternalRequest::Suspect { handle, suspect });
+            link.tell(log, ToShard::suspect(handle, suspect));
             return false;
         }
         match error {
@@ -170,7 +169,7 @@ impl Failures {
             _ if error.may_pass() => tracing::warn!("{name} is not compacted this time: {error}"),
             _ => {
                 self.uncleanable.insert(log.handle);
-                link.tell(log, InternalRequest::Uncleanable(handle));
+                link.tell(log, ToShard::Uncleanable(handle));
                 tracing::error!(
                     "{name} is not compacted any more until the server restarts: {error}"
                 );
@@ -255,5 +254,5 @@ fn report(link: &mut Link<'_>, log: &ToCompact, done: PassResult) {
         done.records.removed()
     );
     link.order(log, CompactionOrder::Count(Box::new(done)));
-    link.send_to_control(FromShard::Compacted { handle: log.handle, clean_to });
+    link.send_to_control(ToControl::Compacted { handle: log.handle, clean_to });
 }

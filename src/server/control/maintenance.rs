@@ -10,7 +10,6 @@ use crate::io::Io;
 use crate::log::{Damage, Inspection};
 use crate::server::dirs::{CheckpointRow, DirFailure, LogStart};
 use crate::shard::catalogue::PartitionEntry;
-use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::mailbox::ToShard;
 use crate::types::{Handle, Micros, Offset, ShardId};
 
@@ -163,8 +162,7 @@ impl<I: Io> Control<I> {
         if !result.as_ref().is_ok_and(|found| is_readable(&found.damage)) {
             self.test_dir_of(handle);
         }
-        let request = InternalRequest::Inspected { handle, base, result };
-        self.cx.send(shard, ToShard::Internal(InternalCall::one_way(request)));
+        self.cx.send(shard, ToShard::Inspected { handle, base, result });
     }
 
     /// Passes the ranges that `ringlog verify` and the uploader have reported to their logs.
@@ -185,9 +183,8 @@ impl<I: Io> Control<I> {
                 let dir = dir.log_dir(topic, one.index);
                 for entry in b.list(&dir).unwrap_or_default() {
                     let Some(suspect) = Suspect::parse(&entry.name) else { continue };
-                    let request = InternalRequest::Suspect { handle: one.handle, suspect };
-                    let message = ToShard::Internal(InternalCall::one_way(request));
-                    self.cx.shards[usize::from(one.shard.0)].send(message);
+                    self.cx.shards[usize::from(one.shard.0)]
+                        .send(ToShard::suspect(one.handle, suspect));
                     // A report that stays is only inspected once more.
                     let _ = b.unlink(&dir.join(entry.name));
                 }

@@ -32,8 +32,9 @@ use crate::access::SharedRules;
 use crate::io::Io;
 use crate::io::sim::World;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{Closed, ControlRequest, FromShard, Recovered};
-use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToShard};
+use crate::shard::mailbox::{
+    Closed, MAILBOX_MESSAGES_MAX, Recovered, ShardBox, ToControl, ToDispatcher, ToShard,
+};
 use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
 use lifecycle::Lifecycle;
@@ -124,7 +125,7 @@ impl<I: Io> Control<I> {
 
     /// Hands the dispatcher to a thread, which reads `mailbox`. From now on only
     /// [`Control::do_all`] gets work.
-    pub(super) fn take_dispatcher(&mut self, mailbox: SyncSender<FromShard>) -> Dispatcher {
+    pub(super) fn take_dispatcher(&mut self, mailbox: SyncSender<ToDispatcher>) -> Dispatcher {
         self.topics.groups().set_control_mailbox(mailbox);
         self.dispatcher.take().expect("it is taken once")
     }
@@ -156,7 +157,11 @@ impl<I: Io> Control<I> {
     }
 
     /// Creates a cleaner without a thread, for tests that step all threads themselves.
-    pub fn simulated_cleaner(&self, control: SyncSender<FromShard>, memory_bytes: usize) -> Rounds {
+    pub fn simulated_cleaner(
+        &self,
+        control: SyncSender<ToDispatcher>,
+        memory_bytes: usize,
+    ) -> Rounds {
         Rounds::simulated(&self.cx.config, control, self.cx.shards.clone(), memory_bytes)
     }
 
@@ -164,7 +169,7 @@ impl<I: Io> Control<I> {
     /// calls `run_others`, which returns false once the other threads have stopped.
     pub fn simulated_coordinator(
         &mut self,
-        control: SyncSender<FromShard>,
+        control: SyncSender<ToDispatcher>,
         world: &World,
         run_others: Box<dyn Fn() -> bool>,
     ) -> SimulatedCoordinator {
@@ -175,15 +180,15 @@ impl<I: Io> Control<I> {
     }
 
     /// Handles the queued messages, then checkpoints all their log start offsets at once.
-    pub fn handle_all(&mut self, first: FromShard, more: impl Iterator<Item = FromShard>) {
+    pub fn handle_all(&mut self, first: ToDispatcher, more: impl Iterator<Item = ToDispatcher>) {
         self.dispatch(first);
         more.take(MAILBOX_MESSAGES_MAX).for_each(|message| self.dispatch(message));
         self.do_all(std::iter::empty());
     }
 
     /// Handles one message. Errors go to the client or the log.
-    pub fn handle(&mut self, message: FromShard) {
-        self.dispatch(message);
+    pub fn handle(&mut self, message: impl Into<ToDispatcher>) {
+        self.dispatch(message.into());
         self.advance();
     }
 
@@ -195,7 +200,7 @@ impl<I: Io> Control<I> {
         self.cx.shards.iter().for_each(ShardBox::wake_if_waiting);
     }
 
-    fn dispatch(&mut self, message: FromShard) {
+    fn dispatch(&mut self, message: ToDispatcher) {
         let now = self.cx.disk.now();
         for work in Vec::from_iter(self.dispatcher().dispatch(message, now)) {
             self.do_one(work);
@@ -234,37 +239,30 @@ impl<I: Io> Control<I> {
         self.stop_if_all_dirs_failed();
     }
 
-    fn on_message(&mut self, message: FromShard) {
+    fn on_message(&mut self, message: ToControl) {
         let Control { cx, topics, .. } = self;
         match message {
-            FromShard::Internal(call) => self.on_internal_request(call.0),
-            FromShard::Opened { handle, result, .. } => {
+            ToControl::Opened { handle, result } => {
                 result.iter().for_each(|highest_id| cx.producer_ids.found(*highest_id));
                 topics.on_opened(cx, handle, result.err());
             }
-            FromShard::Dropped { handle, .. } => topics.on_closed(cx, handle),
-            FromShard::SaveStart { shard, handle } => self.log_start_requests.push((shard, handle)),
-            FromShard::Poisoned { handle } => self.test_dir_of(handle),
-            FromShard::LacksSpace => self.on_disk_full(),
+            ToControl::Dropped(handle) => topics.on_closed(cx, handle),
+            ToControl::SaveStart { shard, handle } => self.log_start_requests.push((shard, handle)),
+            ToControl::Poisoned(handle) => self.test_dir_of(handle),
+            ToControl::LacksSpace => self.on_disk_full(),
             // The send fails only if the cleaner has stopped waiting.
-            FromShard::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
-            FromShard::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
-            FromShard::OpenedAll { recovered, .. } => self.on_shard_recovered(&recovered),
-            FromShard::StopAsked => self.stop(),
-            FromShard::Stopped { closed, .. } => self.on_shard_stopped(&closed),
-            FromShard::Failed { shard, why } => {
+            ToControl::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),
+            ToControl::Compacted { handle, clean_to } => self.on_compacted(handle, clean_to),
+            ToControl::OpenedAll(recovered) => self.on_shard_recovered(&recovered),
+            ToControl::StopAsked => self.stop(),
+            ToControl::Stopped(closed) => self.on_shard_stopped(&closed),
+            ToControl::Failed { shard, why } => {
                 tracing::error!("shard {shard} failed: {why}; stopping");
                 self.lifecycle.fail(format!("shard {shard}: {why}"));
                 self.stop();
                 self.on_shard_stopped(&[]);
             }
-            message => unreachable!("the dispatcher handles {message:?}"),
-        }
-    }
-
-    fn on_internal_request(&mut self, request: ControlRequest) {
-        match request {
-            ControlRequest::PrepareTopic { topic, reply } => {
+            ToControl::PrepareTopic { topic, reply } => {
                 let prepared = match self.phase() {
                     Phase::Serving => self.topics.prepare_internal(&mut self.cx, topic),
                     _ => Err(InternalError::stopping()),
@@ -272,12 +270,11 @@ impl<I: Io> Control<I> {
                 // The send fails only if the requesting thread has exited.
                 let _ = reply.try_send(prepared);
             }
-            ControlRequest::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
-            ControlRequest::CompactionRoundEnded => self.checkpoint_compacted(),
-            ControlRequest::Inspect { shard, handle, inspection } => {
+            ToControl::OffsetsDeleted(ids) => self.topics.on_offsets_deleted(ids),
+            ToControl::CompactionRoundEnded => self.checkpoint_compacted(),
+            ToControl::Inspect { shard, handle, inspection } => {
                 self.inspect(shard, handle, *inspection)
             }
-            request => unreachable!("the dispatcher handles {request:?}"),
         }
     }
 

@@ -12,13 +12,14 @@ use crate::protocol::topics::{
     DeleteRequest, DeleteResponse, DescribeRequest, DescribeResponse, Notices, PartitionInfo,
     Placed,
 };
-use crate::server::context::{Requester, encode};
+use crate::server::context::encode;
 use crate::server::dispatcher::{AdminBody, AdminRequest};
 use crate::server::error::{AdminResult, invalid_request};
 use crate::server::kafka;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
 use crate::server::topics::{ChangeOutcome, FinishedChange, ReplyTo, Topics};
 use crate::shard::CallReply;
+use crate::shard::ReturnAddress;
 use crate::shard::catalogue::PartitionEntry;
 use crate::shard::guard::Rights;
 
@@ -48,9 +49,7 @@ impl<I: Io> Control<I> {
         match reply_to {
             // The client's next request may go to any shard, which must know the new catalogue.
             ReplyTo::Native(to) => match result.and_then(encode_outcome) {
-                Ok(body) => {
-                    to.address().reply_when_applied(&self.cx.shards, CallReply::Frame(body))
-                }
+                Ok(body) => to.reply_when_applied(&self.cx.shards, CallReply::Frame(body)),
                 Err(error) => self.cx.respond(to, Err(error)),
             },
             ReplyTo::Kafka { caller, item } => {
@@ -63,7 +62,7 @@ impl<I: Io> Control<I> {
     /// Returns the response body, or `None` if the response has to wait for the shards.
     fn serve_native(
         &mut self,
-        from: Requester,
+        from: ReturnAddress,
         api: u8,
         body: &[u8],
         rights: Rights,
@@ -94,7 +93,7 @@ impl<I: Io> Control<I> {
                 let settings = topics.settings(request.name);
                 let (configs, notices) = config_entries(&settings);
                 let body = encode(&AlterResponse { configs, notices })?;
-                from.address().reply_when_applied(&cx.shards, CallReply::Frame(body));
+                from.reply_when_applied(&cx.shards, CallReply::Frame(body));
                 Ok(None)
             }
             Some(Api::LogDirs) => {

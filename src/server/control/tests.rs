@@ -15,7 +15,7 @@ use crate::protocol::topics::AlterRequest;
 use crate::server::config::Flags;
 use crate::server::topic_file::{StoredTopic, random_id};
 use crate::server::topics::window::{larger, of};
-use crate::shard::mailbox::{TopicSettings, Waiter};
+use crate::shard::mailbox::{ToControl, ToDispatcher, TopicSettings, Waiter};
 
 const FRAME_MAX: usize = 8 << 20;
 
@@ -54,14 +54,18 @@ fn alter(control: &mut Control<SimIo>, flush: &str) {
     let mut body = Vec::new();
     AlterRequest { name: "t", changes }.encode(&mut body).unwrap();
     let (shard, waiter, api) = (ShardId(0), Waiter(0), Api::AlterTopic.to_wire());
-    control.handle(FromShard::Request { shard, waiter, api, body });
+    control.handle(ToDispatcher::Native {
+        from: crate::shard::ReturnAddress { shard, waiter },
+        api,
+        body,
+        rights: crate::shard::guard::Rights::All,
+    });
 }
 
 /// Opens every partition, and reports that all are recovered.
 fn opened(control: &mut Control<SimIo>) {
     control.open_all();
-    let (shard, recovered) = (ShardId(0), Recovered::default());
-    control.handle(FromShard::OpenedAll { shard, recovered });
+    control.handle(ToControl::OpenedAll(Recovered::default()));
 }
 
 fn started(world: &World, flush: &str) -> (Control<SimIo>, Receiver<ToShard>) {

@@ -6,8 +6,9 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::InitProducerIdResponse;
 
 use crate::protocol::offsets::InitProducerResponse;
-use crate::server::context::{Requester, encode};
+use crate::server::context::encode;
 use crate::server::error::AdminResult;
+use crate::shard::ReturnAddress;
 use crate::shard::internal::InternalError;
 use crate::shard::kafka::Caller;
 use crate::shard::kafka::named::code;
@@ -15,7 +16,7 @@ use crate::shard::mailbox::ShardBox;
 
 pub(in crate::server) enum IdRequest {
     /// It has the id and the epoch that the client has sent.
-    Native(Requester, (i64, i16)),
+    Native(ReturnAddress, (i64, i16)),
     /// Without a transactional id, a broker allocates a new id even to a producer that has one.
     Kafka(Caller),
     Coordinator(SyncSender<Result<i64, InternalError>>),

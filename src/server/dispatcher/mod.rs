@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use ringlog_kafka::ApiKey;
 
-use super::context::{Context, Requester, encode};
+use super::context::{Context, encode};
 use super::error::{AdminResult, invalid_request};
 use super::groups::LagRecipient;
 use super::metrics::StatsCollector;
@@ -26,8 +26,8 @@ use crate::protocol::offsets::InitProducerRequest;
 use crate::protocol::stats::{LagRequest, RemoteRequest, StatsRequest};
 use crate::shard::ReturnAddress;
 use crate::shard::guard::Rights;
-use crate::shard::mailbox::ShardBox;
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX};
+use crate::shard::kafka::Call;
+use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToDispatcher};
 use crate::types::Micros;
 use work::Ticket;
 
@@ -71,8 +71,43 @@ impl Dispatcher {
     }
 
     /// Handles one message, and returns what is left to the control thread.
-    pub fn dispatch(&mut self, message: FromShard, now: Micros) -> impl Iterator<Item = Work> {
-        self.dispatch_for(message, Rights::All, now);
+    pub fn dispatch(&mut self, message: ToDispatcher, now: Micros) -> impl Iterator<Item = Work> {
+        match message {
+            ToDispatcher::Native { from, api, body, rights } => {
+                if let Err(error) = self.on_native(from, api, body, rights, now) {
+                    from.respond(&self.shards, Err(error));
+                }
+            }
+            ToDispatcher::Kafka { call, rights } => self.on_kafka(call, rights),
+            ToDispatcher::Snapshot { shard, stages, counters } => {
+                self.stats.on_snapshot(shard, stages, *counters, now)
+            }
+            ToDispatcher::NewProducerId(to) => {
+                self.serve_id_request(IdRequest::Coordinator(to), Ticket::default());
+            }
+            ToDispatcher::ProducerIdsLoaded(highest) => {
+                highest.into_iter().for_each(|id| self.producer_ids.found(id));
+                self.producer_ids.set_awaits_stored(false);
+                for (request, ticket) in std::mem::take(&mut self.id_requests) {
+                    self.serve_id_request(request, ticket);
+                }
+            }
+            ToDispatcher::Respond(to, reply) => to.reply(&self.shards, reply),
+            // During startup and shutdown the reply channel is dropped, which yields a 503.
+            ToDispatcher::Scrape(_) | ToDispatcher::Lag(_) | ToDispatcher::Inventory { .. }
+                if !self.published.is_serving() => {}
+            ToDispatcher::Scrape(to) => self.stats.on_scrape(to),
+            ToDispatcher::Lag(to) => {
+                self.groups.request_lag(&self.shards, LagRecipient::Prometheus(to));
+            }
+            // The send fails only if the upload thread has stopped waiting.
+            ToDispatcher::Inventory { known, to } => {
+                drop(to.send(self.published.inventory(known, self.producer_ids.next())));
+            }
+            ToDispatcher::Control(message) => self.work.push(Work::Message(message)),
+            // The dispatcher's thread takes this one itself.
+            ToDispatcher::Exit => {}
+        }
         self.work.drain(..)
     }
 
@@ -80,35 +115,19 @@ impl Dispatcher {
         self.shards.iter().for_each(ShardBox::wake_if_waiting);
     }
 
-    /// `rights` are those of the client whose request the message is.
-    fn dispatch_for(&mut self, message: FromShard, rights: Rights, now: Micros) {
-        match message {
-            FromShard::Request { shard, waiter, api, body } => {
-                let from = Requester { shard, waiter };
-                if let Err(error) = self.on_native(from, api, body, rights, now) {
-                    from.respond(&self.shards, Err(error));
-                }
-            }
-            FromShard::Kafka(call) if call.request.is_for_coordinator() => {
-                self.groups.forward(&self.shards, call, rights);
-            }
-            FromShard::Kafka(call) if call.caller.head.api == ApiKey::InitProducerId => {
-                self.admit_id_request(call.caller.address(), IdRequest::Kafka(call.caller));
-            }
-            FromShard::Kafka(call) => {
-                self.pass_on(call.caller.address(), AdminBody::Kafka(call), rights);
-            }
-            FromShard::Snapshot { shard, stages, counters } => {
-                self.stats.on_snapshot(shard, stages, *counters, now)
-            }
-            FromShard::Internal(ControlCall(request)) => self.on_internal(request, now),
-            message => self.work.push(Work::Message(message)),
+    fn on_kafka(&mut self, call: Box<Call>, rights: Rights) {
+        if call.request.is_for_coordinator() {
+            self.groups.forward(&self.shards, call, rights);
+        } else if call.caller.head.api == ApiKey::InitProducerId {
+            self.admit_id_request(call.caller.address(), IdRequest::Kafka(call.caller));
+        } else {
+            self.pass_on(call.caller.address(), AdminBody::Kafka(call), rights);
         }
     }
 
     fn on_native(
         &mut self,
-        from: Requester,
+        from: ReturnAddress,
         api: u8,
         bytes: Vec<u8>,
         rights: Rights,
@@ -118,17 +137,17 @@ impl Dispatcher {
             Some(Api::InitProducer) => {
                 let request = InitProducerRequest::parse(&bytes).map_err(invalid_request)?;
                 let known = (request.producer_id, request.epoch);
-                self.admit_id_request(from.address(), IdRequest::Native(from, known));
+                self.admit_id_request(from, IdRequest::Native(from, known));
             }
             Some(Api::Stats) => self.on_stats(from, &bytes, rights, now)?,
-            _ => self.pass_on(from.address(), AdminBody::Native { from, api, bytes }, rights),
+            _ => self.pass_on(from, AdminBody::Native { from, api, bytes }, rights),
         }
         Ok(())
     }
 
     fn on_stats(
         &mut self,
-        from: Requester,
+        from: ReturnAddress,
         body: &[u8],
         rights: Rights,
         now: Micros,
@@ -146,37 +165,6 @@ impl Dispatcher {
             self.stats.on_request(from, request, rights, now);
         }
         Ok(())
-    }
-
-    fn on_internal(&mut self, request: ControlRequest, now: Micros) {
-        match request {
-            ControlRequest::NewProducerId(to) => {
-                self.serve_id_request(IdRequest::Coordinator(to), Ticket::default());
-            }
-            ControlRequest::ProducerIdsLoaded(highest) => {
-                highest.into_iter().for_each(|id| self.producer_ids.found(id));
-                self.producer_ids.set_awaits_stored(false);
-                for (request, ticket) in std::mem::take(&mut self.id_requests) {
-                    self.serve_id_request(request, ticket);
-                }
-            }
-            ControlRequest::Limited { request, rights } => self.dispatch_for(*request, rights, now),
-            ControlRequest::Respond(to, reply) => to.reply(&self.shards, reply),
-            // During startup and shutdown the reply channel is dropped, which yields a 503.
-            ControlRequest::Scrape(_)
-            | ControlRequest::Lag(_)
-            | ControlRequest::Inventory { .. }
-                if !self.published.is_serving() => {}
-            ControlRequest::Scrape(to) => self.stats.on_scrape(to),
-            ControlRequest::Lag(to) => {
-                self.groups.request_lag(&self.shards, LagRecipient::Prometheus(to));
-            }
-            // The send fails only if the upload thread has stopped waiting.
-            ControlRequest::Inventory { known, to } => {
-                drop(to.send(self.published.inventory(known, self.producer_ids.next())));
-            }
-            request => self.work.push(Work::Message(request.into())),
-        }
     }
 
     /// Returns `None`, and fails the request, if too many wait already.

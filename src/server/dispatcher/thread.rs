@@ -5,11 +5,11 @@ use std::thread::JoinHandle;
 
 use super::{Dispatcher, Work};
 use crate::io;
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, MAILBOX_MESSAGES_MAX};
+use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ToDispatcher};
 
 /// Dropping this stops the thread, and closes its mailbox.
 pub(in crate::server) struct DispatcherThread {
-    mailbox: SyncSender<FromShard>,
+    mailbox: SyncSender<ToDispatcher>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -17,8 +17,8 @@ impl DispatcherThread {
     /// `mailbox` and `messages` are the ends of one channel. Returns the control thread's work too.
     pub fn start(
         dispatcher: Dispatcher,
-        mailbox: SyncSender<FromShard>,
-        messages: Receiver<FromShard>,
+        mailbox: SyncSender<ToDispatcher>,
+        messages: Receiver<ToDispatcher>,
     ) -> std::io::Result<(DispatcherThread, Receiver<Work>)> {
         let (to_control, work) = channel();
         let thread = std::thread::Builder::new().name("dispatcher".to_owned());
@@ -30,15 +30,15 @@ impl DispatcherThread {
 impl Drop for DispatcherThread {
     fn drop(&mut self) {
         // Both fail only after a panic, which was printed when it happened.
-        let _ = self.mailbox.send(ControlRequest::EndDispatcher.into());
+        let _ = self.mailbox.send(ToDispatcher::Exit);
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
-fn run(mut dispatcher: Dispatcher, messages: &Receiver<FromShard>, to_control: &Sender<Work>) {
+fn run(mut dispatcher: Dispatcher, messages: &Receiver<ToDispatcher>, to_control: &Sender<Work>) {
     while let Ok(first) = messages.recv() {
         for message in [first].into_iter().chain(messages.try_iter().take(MAILBOX_MESSAGES_MAX)) {
-            if matches!(message, FromShard::Internal(ControlCall(ControlRequest::EndDispatcher))) {
+            if matches!(message, ToDispatcher::Exit) {
                 return;
             }
             // The send fails only if the control thread has exited.

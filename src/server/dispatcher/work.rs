@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use super::IdRequest;
-use crate::server::context::Requester;
+use crate::shard::ReturnAddress;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::Call;
-use crate::shard::mailbox::FromShard;
+use crate::shard::mailbox::ToControl;
 
 /// The queue of these has no bound of its own. The dispatcher counts the clients' requests, and the
 /// threads send at most a few messages for each partition.
 pub(in crate::server) enum Work {
     /// A report or a request of one of the server's threads.
-    Message(FromShard),
+    Message(ToControl),
     Request(AdminRequest),
     /// The reserved producer ids run low, or have run out for this request.
     ReserveIds(Option<(IdRequest, Ticket)>),
@@ -26,7 +26,7 @@ pub(in crate::server) struct AdminRequest {
 }
 
 pub(in crate::server) enum AdminBody {
-    Native { from: Requester, api: u8, bytes: Vec<u8> },
+    Native { from: ReturnAddress, api: u8, bytes: Vec<u8> },
     Kafka(Box<Call>),
 }
 

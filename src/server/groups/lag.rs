@@ -15,7 +15,8 @@ use super::uncommitted::UncommittedScan;
 use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
 use crate::protocol::stats::{GroupLag, LagResponse};
-use crate::server::context::{Requester, encode};
+use crate::server::context::encode;
+use crate::shard::ReturnAddress;
 use crate::shard::catalogue::{Catalogue, TopicEntry};
 use crate::shard::guard::Rights;
 use crate::shard::kafka::named::is_open;
@@ -26,7 +27,7 @@ const LAGS_MAX: usize = 1000;
 
 /// A request that waits for a report.
 pub(in crate::server) enum LagRecipient {
-    Client { to: Requester, lags_max: u16, rights: Rights },
+    Client { to: ReturnAddress, lags_max: u16, rights: Rights },
     Prometheus(oneshot::Sender<LagReport>),
 }
 

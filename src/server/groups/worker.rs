@@ -24,8 +24,7 @@ use crate::shard::catalogue::Catalogue;
 use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest};
-use crate::shard::mailbox::{ControlRequest, InternalTopic, LagReport};
-use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox};
+use crate::shard::mailbox::{InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ShardBox, ToControl};
 use crate::shard::{CallReply, ReturnAddress};
 
 pub(super) const TOPIC: InternalTopic =
@@ -243,7 +242,7 @@ impl Worker {
         self.send(replies.chain(others), &held);
         let purged = self.groups.take_purged_topics();
         if !purged.is_empty() {
-            self.link.tell_control(ControlRequest::OffsetsDeleted(purged));
+            self.link.tell_control(ToControl::OffsetsDeleted(purged));
         }
     }
 

@@ -9,8 +9,9 @@ use super::busiest::busiest;
 use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
-use crate::server::context::{Requester, encode};
+use crate::server::context::encode;
 use crate::server::published::Published;
+use crate::shard::ReturnAddress;
 use crate::shard::counters::Counters;
 use crate::shard::guard::Rights;
 use crate::shard::histograms::Stages;
@@ -18,7 +19,7 @@ use crate::shard::mailbox::{Scrape, ShardBox, ShardScrape, ToShard};
 use crate::types::{Micros, ShardId};
 
 enum Recipient {
-    Client(Requester, StatsRequest, Rights),
+    Client(ReturnAddress, StatsRequest, Rights),
     Prometheus(oneshot::Sender<Scrape>),
 }
 
@@ -57,7 +58,7 @@ impl StatsCollector {
 
     pub fn on_request(
         &mut self,
-        from: Requester,
+        from: ReturnAddress,
         request: StatsRequest,
         rights: Rights,
         now: Micros,
@@ -120,7 +121,7 @@ impl StatsCollector {
 
     fn respond(
         &self,
-        to: Requester,
+        to: ReturnAddress,
         request: &StatsRequest,
         rights: &Rights,
         shards: &[usize],

@@ -21,7 +21,7 @@ use super::transactions::StableOffsetStalls;
 use crate::io::process::affinity;
 use crate::server::error::RunError;
 use crate::server::remote::RemoteMonitor;
-use crate::shard::mailbox::{ControlRequest, FromShard};
+use crate::shard::mailbox::ToDispatcher;
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
 const CONNECTIONS_MAX: usize = 32;
@@ -66,7 +66,7 @@ impl MetricsEndpoint {
     pub fn start(
         at: &str,
         guard: PageGuard,
-        control: SyncSender<FromShard>,
+        control: SyncSender<ToDispatcher>,
         readiness: Readiness,
         remote: Option<RemoteMonitor>,
         cpus: Vec<usize>,
@@ -219,7 +219,7 @@ async fn serve_request(
 /// Renders one page at a time, shared by all waiting clients.
 struct PageCache {
     guard: PageGuard,
-    control: SyncSender<FromShard>,
+    control: SyncSender<ToDispatcher>,
     readiness: Readiness,
     remote: Option<RemoteMonitor>,
     started: SystemTime,
@@ -261,8 +261,8 @@ impl PageCache {
         }
         let ((to_lag, lag), (to_metrics, metrics)) = (oneshot::channel(), oneshot::channel());
         // Blocking on a full mailbox would stall all connections.
-        self.control.try_send(ControlRequest::Lag(to_lag).into()).ok()?;
-        self.control.try_send(ControlRequest::Scrape(to_metrics).into()).ok()?;
+        self.control.try_send(ToDispatcher::Lag(to_lag)).ok()?;
+        self.control.try_send(ToDispatcher::Scrape(to_metrics)).ok()?;
         let metrics = timeout(COLLECT_TIMEOUT, metrics).await.ok()?.ok()?;
         let stall = stalls.update(&metrics.catalogue, Instant::now());
         let lag = timeout(LAG_TIMEOUT, lag).await.ok().and_then(Result::ok);

@@ -14,8 +14,9 @@ use crate::io::sim::World;
 use crate::log::{LogConfig, Partition, Visibility};
 use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{FromShard, InternalTopic, PartitionSpec, TopicSettings};
-use crate::shard::mailbox::{ShardBox, ToShard};
+use crate::shard::mailbox::{
+    InternalTopic, PartitionSpec, ShardBox, ToDispatcher, ToShard, TopicSettings,
+};
 use crate::shard::simulated::{ShardBuilder, SimulatedShard};
 use crate::types::{Micros, ShardId};
 
@@ -27,7 +28,7 @@ pub(crate) struct SimulatedServer {
     world: World,
     shard: RefCell<SimulatedShard>,
     mailbox: ShardBox,
-    from_shard: Receiver<FromShard>,
+    from_shard: Receiver<ToDispatcher>,
 }
 
 fn dir(topic: &str, index: u32) -> PathBuf {

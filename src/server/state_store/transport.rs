@@ -12,8 +12,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use crate::shard::catalogue::TopicEntry;
 use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{ControlRequest, FromShard, InternalTopic};
-use crate::shard::mailbox::{ShardBox, ToShard};
+use crate::shard::mailbox::{InternalTopic, ShardBox, ToControl, ToDispatcher, ToShard};
 use crate::types::{ShardId, WallMs};
 
 /// Milliseconds on the monotonic clock.
@@ -55,7 +54,7 @@ pub(crate) trait Simulation {
 #[derive(Clone)]
 pub(crate) struct Mailboxes {
     pub shards: Vec<ShardBox>,
-    pub control: SyncSender<FromShard>,
+    pub control: SyncSender<ToDispatcher>,
 }
 
 /// A thread's link to the rest of the server, and its clocks.
@@ -89,7 +88,7 @@ impl ServerLink {
         reply
     }
 
-    pub fn tell_control(&self, request: ControlRequest) {
+    pub fn tell_control(&self, request: impl Into<ToDispatcher>) {
         // This fails only if the control thread has already exited.
         let _ = self.mailboxes.control.send(request.into());
     }
@@ -97,7 +96,7 @@ impl ServerLink {
     /// Sends the request that `request` makes of a reply channel, and waits for the reply.
     pub fn ask_control<T>(
         &self,
-        request: impl FnOnce(SyncSender<Result<T, InternalError>>) -> ControlRequest,
+        request: impl FnOnce(SyncSender<Result<T, InternalError>>) -> ToDispatcher,
     ) -> Result<T, InternalError> {
         let (sender, reply) = sync_channel(1);
         self.tell_control(request(sender));
@@ -134,6 +133,6 @@ impl StoreTransport for ServerLink {
     }
 
     fn prepare(&self, topic: InternalTopic) -> Result<Arc<TopicEntry>, InternalError> {
-        self.ask_control(|reply| ControlRequest::PrepareTopic { topic, reply })
+        self.ask_control(|reply| ToControl::PrepareTopic { topic, reply }.into())
     }
 }

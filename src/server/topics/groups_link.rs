@@ -17,7 +17,7 @@ use crate::server::topic_file::{TopicFile, topic_id};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::guard::Rights;
 use crate::shard::kafka::Call;
-use crate::shard::mailbox::{FromShard, LagReport, ShardBox, ToShard};
+use crate::shard::mailbox::{LagReport, ShardBox, ToDispatcher, ToShard};
 
 #[derive(Clone)]
 pub(in crate::server) struct GroupsLink(Arc<Mutex<LinkState>>);
@@ -25,7 +25,7 @@ pub(in crate::server) struct GroupsLink(Arc<Mutex<LinkState>>);
 struct LinkState {
     config: ServerConfig,
     shards: Vec<ShardBox>,
-    control: Option<SyncSender<FromShard>>,
+    control: Option<SyncSender<ToDispatcher>>,
     catalogue: Arc<Catalogue>,
     coordinator: Option<CoordinatorHandle>,
     /// A test that runs the coordinator in place of a thread.
@@ -87,7 +87,7 @@ impl GroupsLink {
     }
 
     /// Sets the mailbox through which the coordinator reaches the rest of the server.
-    pub fn set_control_mailbox(&self, mailbox: SyncSender<FromShard>) {
+    pub fn set_control_mailbox(&self, mailbox: SyncSender<ToDispatcher>) {
         self.lock().control = Some(mailbox);
     }
 

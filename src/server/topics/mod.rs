@@ -32,7 +32,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::context::{Context, Requester};
+use super::context::Context;
 use super::dirs::{DataDirs, DirFailure};
 use super::error::{AdminResult, ControlError};
 use super::topic_config::{EffectiveSettings, TopicDefaults};
@@ -40,6 +40,7 @@ use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::format::name::check_topic;
 use crate::io::Io;
+use crate::shard::ReturnAddress;
 use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::kafka::Caller;
 use crate::shard::mailbox::{ToCompact, ToShard};
@@ -61,7 +62,7 @@ pub(super) use reassign::PartitionMove;
 /// The request that waits for the shards to open or close a topic's partitions.
 #[derive(Copy, Clone)]
 pub(super) enum ReplyTo {
-    Native(Requester),
+    Native(ReturnAddress),
     /// `item` is the topic's index in the response.
     Kafka {
         caller: Caller,

@@ -18,7 +18,7 @@ use crate::server::state_store::{
 };
 use crate::shard::catalogue::Catalogue;
 use crate::shard::internal::InternalError;
-use crate::shard::mailbox::ControlRequest;
+use crate::shard::mailbox::ToDispatcher;
 use crate::throttle::log_seldom;
 
 /// The id's last transaction is still ending, so the request should be tried again after that.
@@ -180,7 +180,7 @@ impl Ledger {
                 Err(error) => self.placement.set_failed(partition, &error),
             }
         }
-        self.link.tell_control(ControlRequest::ProducerIdsLoaded(findings.highest_producer_id));
+        self.link.tell_control(ToDispatcher::ProducerIdsLoaded(findings.highest_producer_id));
         self.count_early_expiries(findings.evicted);
         if !loaded.is_empty() {
             let keys = || self.table.iter().map(|(id, one)| (&id[..], one.state_partition));
@@ -409,7 +409,7 @@ impl Ledger {
     }
 
     fn new_producer(&self) -> Result<ProducerEpoch, Code> {
-        let id = self.link.ask_control(ControlRequest::NewProducerId);
+        let id = self.link.ask_control(ToDispatcher::NewProducerId);
         Ok(ProducerEpoch { id: id.map_err(|_| Code::COORDINATOR_NOT_AVAILABLE)?, epoch: 0 })
     }
 

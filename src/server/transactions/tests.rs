@@ -29,7 +29,7 @@ use crate::shard::groups_mailbox::GroupsMailbox;
 use crate::shard::guard::Rights;
 use crate::shard::internal::{InternalError, InternalRequest, InternalResult};
 use crate::shard::kafka::{Call, Caller};
-use crate::shard::mailbox::{ControlCall, ControlRequest, FromShard, InternalTopic, Waiter};
+use crate::shard::mailbox::{InternalTopic, ToDispatcher, Waiter};
 use crate::types::ShardId;
 
 const TIMEOUT_MS: i32 = 60_000;
@@ -42,7 +42,7 @@ enum Failure {
 
 struct Machine {
     server: Rc<SimulatedServer>,
-    control: Receiver<FromShard>,
+    control: Receiver<ToDispatcher>,
     next_producer_id: Cell<i64>,
     clocks: Cell<Clocks>,
     /// How the next append to `__transaction_state` fails.
@@ -57,7 +57,7 @@ impl Simulation for Machine {
 
     fn run_others(&self) -> bool {
         for message in self.control.try_iter() {
-            if let FromShard::Internal(ControlCall(ControlRequest::NewProducerId(to))) = message {
+            if let ToDispatcher::NewProducerId(to) = message {
                 self.next_producer_id.update(|id| id + 1);
                 to.send(Ok(self.next_producer_id.get())).unwrap();
             }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::Faults;
-use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_engine::shard::mailbox::ToControl;
 use ringlog_wire::types::Micros;
 
 use super::{APPEND_EVERY_MS, Pair, STANDBY_AFTER_MS, TOPICS};
@@ -65,7 +65,7 @@ pub const TROUBLES: [Trouble; 24] = [
     ("a stop on a hung drive", Outcome::IsReplaced, |it| {
         it.stall_drive(LONG_MS.end);
         it.run_for(Micros::from_ms(2 * APPEND_EVERY_MS));
-        it.server().control.handle(FromShard::StopAsked);
+        it.server().control.handle(ToControl::StopAsked);
         LONG_MS.end
     }),
     ("a hung upload thread", Outcome::IsReplaced, |it| {
@@ -91,7 +91,7 @@ pub const TROUBLES: [Trouble; 24] = [
         0
     }),
     ("a clean stop", Outcome::HandsOver, |it| {
-        it.server().control.handle(FromShard::StopAsked);
+        it.server().control.handle(ToControl::StopAsked);
         it.has_stopped = true;
         0
     }),

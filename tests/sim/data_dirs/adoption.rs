@@ -5,7 +5,7 @@ use std::sync::mpsc::sync_channel;
 
 use ringlog_engine::io::sim::World;
 use ringlog_engine::log::create;
-use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_engine::shard::mailbox::ToControl;
 use uuid::Uuid;
 
 use super::harness::{Server, with};
@@ -30,7 +30,7 @@ fn is_compacted(server: &Server, topic: &str) -> bool {
 /// The partitions that the cleaner may work on.
 fn cleanable(server: &mut Server) -> Vec<String> {
     let (to, answer) = sync_channel(1);
-    server.control.handle(FromShard::CompactionAsked(to));
+    server.control.handle(ToControl::CompactionAsked(to));
     answer.recv().unwrap().into_iter().map(|one| one.name).collect()
 }
 

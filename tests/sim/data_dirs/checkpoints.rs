@@ -11,7 +11,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard};
+use ringlog_engine::shard::mailbox::{PartitionSpec, ShardBox, ToControl, ToShard};
 use ringlog_wire::types::ShardId;
 
 use super::harness::{Server, paths, with};
@@ -52,14 +52,14 @@ fn a_partition_that_awaits_its_recovery_keeps_its_rows() {
     assert_eq!(rows_in(&world, "/b"), [ROW; 4], "after a periodic checkpoint");
 
     let mut requests = inbox.try_iter().filter_map(|order| match order {
-        ToShard::Open(spec) => Some(FromShard::SaveStart { shard, handle: spec.handle }),
+        ToShard::Open(spec) => Some(ToControl::SaveStart { shard, handle: spec.handle }.into()),
         _ => None,
     });
     control.handle_all(requests.next().unwrap(), requests);
     assert_eq!(rows_in(&world, "/b"), [ROW; 4], "after a checkpoint of log start offsets");
 
-    control.handle(FromShard::StopAsked);
-    control.handle(FromShard::Stopped { shard, closed: Vec::new() });
+    control.handle(ToControl::StopAsked);
+    control.handle(ToControl::Stopped(Vec::new()));
     assert_eq!(rows_in(&world, "/b"), [ROW; 4], "after a stop in the middle of the start");
 }
 

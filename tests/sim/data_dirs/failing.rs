@@ -9,7 +9,7 @@ use ringlog_engine::format::checkpoint::parse_offsets;
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::{FaultEffect, On, World};
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_engine::shard::mailbox::ToControl;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
@@ -191,7 +191,7 @@ fn without_descriptors_the_server_goes_on_and_no_directory_is_offline() {
     take_descriptors(&world, "/a/re", 1000);
     assert!(!server.control.checkpoint(), "it was not written, and is due again");
     let handle = server.handle("t", 0);
-    server.control.handle(FromShard::Poisoned { handle });
+    server.control.handle(ToControl::Poisoned(handle));
     server.pump();
     assert_eq!(server.control.phase(), Phase::Serving);
     assert_eq!(server.why_offline("t", 0), None);
@@ -229,11 +229,11 @@ fn a_poisoned_partition_has_its_directory_tried() {
     let world = two_dirs(8);
     let mut server = Server::start(&world, &AB).unwrap();
     let handle = server.handle("t", 1);
-    server.control.handle(FromShard::Poisoned { handle });
+    server.control.handle(ToControl::Poisoned(handle));
     server.pump();
     assert_eq!(server.offline.len(), 0, "the directory takes files: only the partition is bad");
     world.faults(|faults| faults.plan(On::Open, "/b/", 1, FaultEffect::Fail(Errno(libc_erofs()))));
-    server.control.handle(FromShard::Poisoned { handle });
+    server.control.handle(ToControl::Poisoned(handle));
     server.pump();
     only_b_is_offline(&mut server, "checkpoint");
 }

@@ -9,9 +9,10 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{SimIo, World};
 use ringlog_engine::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
+use ringlog_engine::shard::guard::Rights;
 use ringlog_engine::shard::kafka::cluster::Cluster;
 use ringlog_engine::shard::kafka::{Call, Caller};
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ringlog_kafka::{ApiRequest, Code, RequestHead};
 use ringlog_wire::errors::ErrorCode;
@@ -117,7 +118,7 @@ impl Server {
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
         let caller = Caller { shard: ShardId(0), waiter: Threads::TEST, head };
         let call = Call { cluster: Some(Arc::new(cluster)), ..Call::new(caller, request.into()) };
-        self.control.handle(FromShard::Kafka(Box::new(call)));
+        self.control.handle(ToDispatcher::Kafka { call: Box::new(call), rights: Rights::All });
         head.read_response(&self.answer()?.unwrap()).unwrap().try_into().ok()
     }
 

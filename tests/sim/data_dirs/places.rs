@@ -9,7 +9,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::sim::{SimIo, World};
 use ringlog_engine::log::create;
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_engine::shard::mailbox::ToControl;
 use ringlog_wire::errors::ErrorCode;
 use uuid::Uuid;
 
@@ -331,7 +331,7 @@ fn a_full_disk_can_be_freed_through_the_server() {
     // When appends find no space, deleted files are removed at once instead of after the usual
     // delay.
     assert!(server.control.removal_due().is_some_and(|due| !due.is_zero()));
-    server.control.handle(FromShard::LacksSpace);
+    server.control.handle(ToControl::LacksSpace);
     assert!(server.control.removal_due().is_some_and(|due| due.is_zero()));
     server.remove_all();
     fill();

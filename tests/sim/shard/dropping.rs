@@ -7,7 +7,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{FaultEffect, On, Prng};
 use ringlog_engine::shard::catalogue;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};
@@ -72,8 +72,8 @@ fn delete_during_flushes(seed: u64) {
             let fine = [ErrorCode::None.code(), ErrorCode::StaleHandle.code()];
             assert!(fine.contains(&header.error), "seed {seed}, round {round}: {header:?}");
         }
-        let gone = |one: &FromShard| match one {
-            FromShard::Dropped { handle: gone, .. } => *gone == handle,
+        let gone = |one: &ToDispatcher| match one {
+            ToDispatcher::Control(ToControl::Dropped(gone)) => *gone == handle,
             _ => false,
         };
         while !server.heard.iter().any(gone) {
@@ -84,7 +84,8 @@ fn delete_during_flushes(seed: u64) {
             server.produce(&mut wire, steady, &batch(&[b"on"]));
         }
     }
-    let poisoned = |one: &&FromShard| matches!(one, FromShard::Poisoned { .. });
+    let poisoned =
+        |one: &&ToDispatcher| matches!(one, ToDispatcher::Control(ToControl::Poisoned(_)));
     assert_eq!(server.heard.iter().filter(poisoned).count(), 0);
 }
 

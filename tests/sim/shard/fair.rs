@@ -1,7 +1,7 @@
 //! One connection that floods a shard does not starve another, nor does a snapshot of its metrics.
 
 use ringlog_engine::shard::histograms::Stages;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::AckLevel;
 
@@ -73,7 +73,7 @@ fn a_snapshot_of_many_changed_partitions_takes_several_iterations_and_misses_non
     (0..100).for_each(|_| _ = server.response(&mut wire));
     let batches = |server: &SimShard| -> Vec<u64> {
         let snapshots = server.heard.iter().filter_map(|message| match message {
-            FromShard::Snapshot { counters, .. } => Some(counters.batches),
+            ToDispatcher::Snapshot { counters, .. } => Some(counters.batches),
             _ => None,
         });
         snapshots.collect()

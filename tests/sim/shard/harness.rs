@@ -18,7 +18,9 @@ use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEnt
 use ringlog_engine::shard::counters::Counters;
 use ringlog_engine::shard::downloads::DownloadLink;
 use ringlog_engine::shard::histograms::Stages;
-use ringlog_engine::shard::mailbox::{FromShard, PartitionSpec, ShardBox, ToShard, TopicSettings};
+use ringlog_engine::shard::mailbox::{
+    PartitionSpec, ShardBox, ToDispatcher, ToShard, TopicSettings,
+};
 use ringlog_engine::shard::security::ShardSecurity;
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog_engine::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
@@ -38,11 +40,11 @@ pub struct SimShard {
     pub world: World,
     pub shard: SimulatedShard,
     pub mail: ShardBox,
-    pub from: Receiver<FromShard>,
+    pub from: Receiver<ToDispatcher>,
     pub address: SocketAddr,
     pub handles: Vec<Handle>,
     /// Messages that the shard has sent to the control thread.
-    pub heard: Vec<FromShard>,
+    pub heard: Vec<ToDispatcher>,
 }
 
 /// Settings of a test's shard.
@@ -248,7 +250,7 @@ impl SimShard {
         loop {
             self.shard.tick().expect("the simulated engine works");
             while let Ok(message) = self.from.try_recv() {
-                if let FromShard::Snapshot { counters, .. } = message {
+                if let ToDispatcher::Snapshot { counters, .. } = message {
                     return *counters;
                 }
             }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use ringlog_engine::format::batch::{Codec, scan};
 use ringlog_engine::io::{Op, WriteHow};
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::fetch::FetchResponse;
 use ringlog_wire::protocol::offsets::ListOffsetsResponse;
@@ -256,7 +256,7 @@ fn a_stall_shows_in_the_histogram_and_the_log_names_its_cause() {
     assert!(stalls.len() == 1 && stalls[0].contains("opening a log"), "{lines:?}");
     server.mail.send(ToShard::Snapshot(Default::default()));
     server.turns(4);
-    let Some(FromShard::Snapshot { stages, .. }) = server.heard.pop() else {
+    let Some(ToDispatcher::Snapshot { stages, .. }) = server.heard.pop() else {
         panic!("no snapshot")
     };
     assert!(stages.iteration_buckets().sum_us >= 149_000);

@@ -4,7 +4,7 @@ use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::{FaultEffect, On};
 use ringlog_engine::policy::prealloc::Prealloc;
 use ringlog_engine::shard::JournalConfig;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, batch, partition_dir};
@@ -59,7 +59,12 @@ fn idle_partitions_return_their_reserves_when_the_disk_fills_and_get_new_ones_la
         server.mail.send(ToShard::RemoveNow);
         server.run_us(10_000);
         assert!(segment_bytes(&server) <= ROUND_BYTES_MAX);
-        assert!(server.heard.iter().any(|message| matches!(message, FromShard::LacksSpace)));
+        assert!(
+            server
+                .heard
+                .iter()
+                .any(|message| matches!(message, ToDispatcher::Control(ToControl::LacksSpace)))
+        );
         append_to_all(&mut server);
         assert!(segment_bytes(&server) <= 2 * ROUND_BYTES_MAX);
 

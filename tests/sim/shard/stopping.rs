@@ -7,7 +7,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{FaultEffect, On};
 use ringlog_engine::shard::catalogue;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
 use ringlog_wire::types::Micros;
 
 use super::SEED;
@@ -33,7 +33,7 @@ fn with_dirty_logs_of(setup: Setup) -> (SimShard, Setup) {
 fn await_stop(server: &mut SimShard) -> (usize, usize) {
     for _ in 0..50_000 {
         server.turns(1);
-        if let Some(FromShard::Stopped { closed, .. }) = server.heard.last() {
+        if let Some(ToDispatcher::Control(ToControl::Stopped(closed))) = server.heard.last() {
             let clean = closed.iter().filter(|one| one.clean).count();
             return (clean, closed.len() - clean);
         }

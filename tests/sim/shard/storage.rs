@@ -5,7 +5,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{FaultEffect, On, Order};
 use ringlog_engine::shard::catalogue;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message as _;
 use ringlog_wire::protocol::fetch::{FetchPart, FetchResponse, PartHead};
@@ -392,7 +392,8 @@ fn a_log_start_that_could_not_be_written_is_written_later() {
     }
     server.run_us(100_000);
     let asked = |server: &SimShard| {
-        let asks = |one: &&FromShard| matches!(one, FromShard::SaveStart { .. });
+        let asks =
+            |one: &&ToDispatcher| matches!(one, ToDispatcher::Control(ToControl::SaveStart { .. }));
         server.heard.iter().filter(asks).count()
     };
     wire.send(&DeleteRecordsRequest { handle, before: 1 });

@@ -5,7 +5,7 @@ use ringlog_engine::format::batch::TimestampType::CreateTime;
 use ringlog_engine::format::batch::scan;
 use ringlog_engine::log::{Marker, Waiter};
 use ringlog_engine::shard::kafka::Caller;
-use ringlog_engine::shard::mailbox::{FromShard, ToShard};
+use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, Request, RequestHead, Response};
 use ringlog_wire::errors::ErrorCode;
@@ -75,7 +75,7 @@ impl Scene {
     fn forwarded(&mut self) -> Option<(Caller, Request)> {
         self.settle();
         let mut calls = self.served.heard.drain(..).filter_map(|message| match message {
-            FromShard::Kafka(call) => Some((call.caller, call.request)),
+            ToDispatcher::Kafka { call, .. } => Some((call.caller, call.request)),
             _ => None,
         });
         let first = calls.next();
@@ -176,7 +176,13 @@ fn a_temporary_failure_closes_the_connection_so_that_the_batches_come_again_in_o
             Some(code) => scene.answer(question, |_| code),
             None => {
                 let (to, error) = (question.caller.waiter, ErrorCode::KafkaStorageError);
-                scene.served.mail.send(ToShard::Reply { to, error, body: b"full".to_vec() });
+                scene.served.mail.send(ToShard::Reply {
+                    to,
+                    result: Err(ringlog_engine::shard::internal::InternalError {
+                        code: error,
+                        why: "full".into(),
+                    }),
+                });
             }
         }
         assert!(scene.next().is_none() && scene.wire.socket.at_end());

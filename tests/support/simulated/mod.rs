@@ -28,7 +28,7 @@ use ringlog_engine::io::host::kernel::Version;
 use ringlog_engine::io::probe::DirFacts;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::shard::JournalConfig;
-use ringlog_engine::shard::mailbox::FromShard;
+use ringlog_engine::shard::mailbox::ToControl;
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::types::Micros;
 
@@ -258,7 +258,7 @@ impl Server {
     }
 
     pub fn stop(&mut self) -> Result<(), Crashed> {
-        self.control.handle(FromShard::StopAsked);
+        self.control.handle(ToControl::StopAsked);
         self.run_until(|server| server.has_ended())
     }
 

@@ -18,14 +18,15 @@ use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use ringlog_engine::io::sim::{Prng, SimIo, World};
 use ringlog_engine::log::Partition;
-use ringlog_engine::shard::DriveSetup;
 use ringlog_engine::shard::ShardConfig;
 use ringlog_engine::shard::catalogue::{Catalogue, PartitionEntry};
 use ringlog_engine::shard::counters::Counters;
+use ringlog_engine::shard::guard::Rights;
 use ringlog_engine::shard::mailbox::{
-    CompactionOrder, FromShard, PartitionSpec, ShardBox, ToShard, Waiter,
+    CompactionOrder, PartitionSpec, ShardBox, ToControl, ToDispatcher, ToShard, Waiter,
 };
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
+use ringlog_engine::shard::{CallReply, DriveSetup, ReturnAddress};
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::types::{Micros, ShardId};
 
@@ -73,10 +74,10 @@ pub struct Threads {
     options: Options,
     shards: Vec<ShardThread>,
     tiering: Option<SimulatedTiering>,
-    to_control: SyncSender<FromShard>,
-    for_control: Receiver<FromShard>,
+    to_control: SyncSender<ToDispatcher>,
+    for_control: Receiver<ToDispatcher>,
     /// The shards send here instead, if the control thread has a small mailbox.
-    from_shards: Option<Receiver<FromShard>>,
+    from_shards: Option<Receiver<ToDispatcher>>,
     control_stalled_steps: u64,
     next_checkpoint: Micros,
     prng: Prng,
@@ -130,7 +131,7 @@ impl ShardThread {
         world: &World,
         id: u16,
         options: &Options,
-        control: SyncSender<FromShard>,
+        control: SyncSender<ToDispatcher>,
     ) -> (ShardThread, ShardBuilder, ShardBox, Listeners) {
         let mut builder = ShardBuilder::new(world, shard_config(id, options), control);
         let kafka =
@@ -256,7 +257,7 @@ impl Threads {
         }
     }
 
-    pub fn to_control(&self) -> SyncSender<FromShard> {
+    pub fn to_control(&self) -> SyncSender<ToDispatcher> {
         self.to_control.clone()
     }
 
@@ -264,7 +265,8 @@ impl Threads {
     pub fn ask_control<'a, R: Request<'a>>(&mut self, request: &R) {
         let (mut body, api, waiter) = (Vec::new(), R::API.to_wire(), Threads::TEST);
         request.encode(&mut body).unwrap();
-        self.control.handle(FromShard::Request { shard: ShardId(0), waiter, api, body });
+        let from = ReturnAddress { shard: ShardId(0), waiter };
+        self.control.handle(ToDispatcher::Native { from, api, body, rights: Rights::All });
     }
 
     pub fn tell_shard(&self, shard: ShardId, message: ToShard) {
@@ -333,8 +335,12 @@ impl Threads {
                     self.swaps.push(old[0].base..=old[old.len() - 1].base);
                 }
             }
-            ToShard::Reply { to: Threads::TEST, error, body } => {
-                self.reply = Some(Response { api: 0, error: error.code(), body: body.clone() });
+            ToShard::Reply { to: Threads::TEST, result: Ok(CallReply::Frame(body)) } => {
+                self.reply = Some(Response { api: 0, error: 0, body: body.clone() });
+            }
+            ToShard::Reply { to: Threads::TEST, result: Err(error) } => {
+                let body = error.why.clone().into();
+                self.reply = Some(Response { api: 0, error: error.code.code(), body });
             }
             _ => {}
         }
@@ -415,7 +421,9 @@ impl Threads {
             .try_iter()
             .chain(self.from_shards.iter().flat_map(Receiver::try_iter))
             .inspect(|message| {
-                if let FromShard::Opened { handle, result: Err(why), .. } = message {
+                if let ToDispatcher::Control(ToControl::Opened { handle, result: Err(why) }) =
+                    message
+                {
                     offline.insert(handle.0, why.clone());
                 }
             });

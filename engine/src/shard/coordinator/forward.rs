@@ -17,8 +17,8 @@ use crate::shard::ShardRefs;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::guard::Rights;
 use crate::shard::ids::{ConnId, RequestId};
-use crate::shard::internal::{InternalCall, InternalRequest};
-use crate::shard::mailbox::{FromShard, ShardBox, ToShard};
+use crate::shard::internal::InternalError;
+use crate::shard::mailbox::{ShardBox, ToDispatcher, ToShard};
 
 /// A request with more bytes than this, records not counted, is answered before the next one of its
 /// connection is read. Decoded, it may be many times as large.
@@ -47,15 +47,16 @@ impl Caller {
 
 impl ReturnAddress {
     pub fn reply(self, shards: &[ShardBox], reply: CallReply) {
-        shards[usize::from(self.shard.0)].send(match reply {
-            CallReply::Frame(body) => {
-                ToShard::Reply { to: self.waiter, error: ErrorCode::None, body }
-            }
-            reply => ToShard::Internal(InternalCall::one_way(InternalRequest::Respond {
-                to: self.waiter,
-                reply,
-            })),
-        });
+        shards[usize::from(self.shard.0)]
+            .send(ToShard::Reply { to: self.waiter, result: Ok(reply) });
+    }
+
+    /// Sends the body of a native response, or its error.
+    pub fn respond(self, shards: &[ShardBox], result: Result<Vec<u8>, (ErrorCode, String)>) {
+        match result {
+            Ok(body) => self.reply(shards, CallReply::Frame(body)),
+            Err((code, why)) => self.fail(shards, code, &why),
+        }
     }
 
     /// Replies when all shards have handled the messages that are in their mailboxes now. A shard
@@ -64,8 +65,7 @@ impl ReturnAddress {
         let held = Arc::new((self, reply));
         // The client's shard needs no barrier, because the response passes through its mailbox.
         for (_, shard) in (0..).zip(shards).filter(|(id, _)| *id != self.shard.0) {
-            let barrier = InternalRequest::Barrier(Arc::clone(&held));
-            shard.send(ToShard::Internal(InternalCall::one_way(barrier)));
+            shard.send(ToShard::Barrier(Arc::clone(&held)));
         }
         if let Some((_, reply)) = Arc::into_inner(held) {
             self.reply(shards, reply);
@@ -74,8 +74,8 @@ impl ReturnAddress {
 
     /// See [`Caller::fail`].
     pub fn fail(self, shards: &[ShardBox], error: ErrorCode, why: &str) {
-        let reply = ToShard::Reply { to: self.waiter, error, body: why.into() };
-        shards[usize::from(self.shard.0)].send(reply);
+        let result = Err(InternalError { code: error, why: why.into() });
+        shards[usize::from(self.shard.0)].send(ToShard::Reply { to: self.waiter, result });
     }
 }
 
@@ -173,7 +173,7 @@ impl Forwarder {
         else {
             let has_room = refs.cx.control.has_room();
             if has_room {
-                refs.cx.control.send(FromShard::Kafka(call).limited_to(rights));
+                refs.cx.control.send(ToDispatcher::Kafka { call, rights });
             }
             return has_room;
         };

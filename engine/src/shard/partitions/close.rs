@@ -14,7 +14,7 @@ use crate::io::{Errno, FileId, Io, Outcome};
 use crate::policy::route::Route;
 use crate::shard::context::Context;
 use crate::shard::label::Label;
-use crate::shard::mailbox::{Closed, FromShard};
+use crate::shard::mailbox::{Closed, ToControl};
 use crate::types::{Handle, Micros};
 
 /// Most partitions that a shutdown closes concurrently, file descriptors permitting.
@@ -54,7 +54,7 @@ impl Partitions {
     ) {
         self.offline.remove(&handle);
         let Some(slot) = self.find(handle) else {
-            cx.control.send(FromShard::Dropped { shard: cx.config.id, handle });
+            cx.control.send(ToControl::Dropped(handle));
             return;
         };
         if let Some(partition) = self.get(slot) {
@@ -173,7 +173,7 @@ impl Partitions {
                 self.slots[slot as usize].iter_mut().for_each(|one| self.journals.forget(one));
                 self.remove(slot, handle);
                 self.offline.remove(&handle);
-                cx.control.send(FromShard::Dropped { shard: cx.config.id, handle });
+                cx.control.send(ToControl::Dropped(handle));
             }
             Closing::Stop => {
                 let (partition, now) = (&self.slots[slot as usize], cx.events.now());

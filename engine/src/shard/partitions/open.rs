@@ -12,7 +12,7 @@ use crate::io::blocking::BlockingFs;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
-use crate::shard::mailbox::{FromShard, PartitionSpec, Recovered};
+use crate::shard::mailbox::{PartitionSpec, Recovered, ToControl};
 use crate::shard::new_log::Outcome;
 use crate::types::{Handle, Micros};
 
@@ -105,7 +105,7 @@ impl Partitions {
                 Err(why)
             }
         };
-        cx.control.send(FromShard::Opened { shard, handle, result });
+        cx.control.send(ToControl::Opened { handle, result });
     }
 
     /// A new partition is open before the catalogue has it. Only then it gets its early batches,

@@ -16,8 +16,7 @@ use crate::log::{
 };
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::context::Context;
-use crate::shard::mailbox::ControlRequest;
-use crate::shard::mailbox::{FromShard, PartitionSpec, TopicSettings};
+use crate::shard::mailbox::{PartitionSpec, ToControl, TopicSettings};
 use crate::types::{Handle, Micros, Offset};
 
 /// Each partition warns at most this often of records older than `retention.ms`.
@@ -416,15 +415,15 @@ impl OpenPartition {
         let is_poisoned = matches!(self.log.state(), PartitionState::Poisoned { .. });
         if is_poisoned && !self.is_poison_reported && self.closing == Closing::No {
             self.is_poison_reported = true;
-            cx.control.send(FromShard::Poisoned { handle });
+            cx.control.send(ToControl::Poisoned(handle));
         }
         // The control thread reads the log start offset from the marks, which were published above.
         if self.log.start_to_save(cx.events.now()).is_some() {
-            cx.control.send(FromShard::SaveStart { shard: cx.config.id, handle });
+            cx.control.send(ToControl::SaveStart { shard: cx.config.id, handle });
         }
         if let Some(inspection) = self.log.next_inspection(cx.events.wall()) {
             let (shard, inspection) = (cx.config.id, Box::new(inspection));
-            cx.control.send(ControlRequest::Inspect { shard, handle, inspection }.into());
+            cx.control.send(ToControl::Inspect { shard, handle, inspection });
         }
     }
 

@@ -12,7 +12,7 @@ use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
 use crate::shard::label::Label;
-use crate::shard::mailbox::FromShard;
+use crate::shard::mailbox::ToControl;
 use crate::shard::work::{WorkBudget, cost};
 use crate::types::Micros;
 
@@ -262,7 +262,7 @@ impl Partitions {
         let now = cx.events.now();
         if now >= self.report_disk_full_at {
             self.report_disk_full_at = now.plus(DISK_FULL_REPORT_INTERVAL);
-            cx.control.send(FromShard::LacksSpace);
+            cx.control.send(ToControl::LacksSpace);
         }
     }
 }

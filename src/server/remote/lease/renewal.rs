@@ -24,7 +24,7 @@ use crate::server::remote::status::RemoteMonitor;
 use crate::server::remote::step_down::step_down;
 use crate::server::remote::store::{ETag, Store, StoreError, StoreErrorKind};
 use crate::shard::lease::{Attendance, LeaseGate};
-use crate::shard::mailbox::{FromShard, ShardBox};
+use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
@@ -40,7 +40,7 @@ pub(in crate::server::remote) struct LeaseHolder {
     pub leader_epoch: i32,
     pub gate: Arc<LeaseGate>,
     pub shards: Vec<ShardBox>,
-    pub control: SyncSender<FromShard>,
+    pub control: SyncSender<ToDispatcher>,
     pub monitor: RemoteMonitor,
 }
 

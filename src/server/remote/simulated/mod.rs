@@ -22,7 +22,7 @@ use super::upload::{UploadParams, UploadThread};
 use crate::io::sim::{SimIo, World};
 use crate::server::control::Control;
 use crate::shard::downloads::DownloadLink;
-use crate::shard::mailbox::{FromShard, ShardBox};
+use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use crate::shard::upload::Inventory;
 use machine::SimulatedHost;
 
@@ -49,7 +49,7 @@ impl SimulatedTiering {
         world: &World,
         bucket: &SimulatedBucket,
         control: &mut Control<SimIo>,
-        to_control: SyncSender<FromShard>,
+        to_control: SyncSender<ToDispatcher>,
         shards: Vec<ShardBox>,
     ) -> Result<SimulatedTiering, String> {
         let remote = control.config().remote().ok_or("the server has no --remote")?;

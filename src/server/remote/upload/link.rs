@@ -13,12 +13,11 @@ use tokio::sync::{Notify, oneshot};
 use crate::format::damage::Suspect;
 use crate::log::CopiedEnd;
 use crate::shard::catalogue::PartitionEntry;
-use crate::shard::internal::{InternalCall, InternalRequest};
 use crate::shard::lease::LeaseGate;
-use crate::shard::mailbox::{ControlRequest, FromShard, ShardBox, ToShard};
+use crate::shard::mailbox::{ShardBox, ToDispatcher, ToShard};
 use crate::shard::upload::{
     ClosedLog, CopiedOffsets, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange,
-    UploadCall, UploadOrder, WrittenTick,
+    UploadOrder, WrittenTick,
 };
 use crate::types::{Handle, Micros, ShardId};
 
@@ -28,7 +27,7 @@ const SURVEY_LOGS_MAX: usize = 256;
 pub(super) type Views = HashMap<Handle, Rc<LogView>>;
 
 pub(super) struct UploadMailboxes {
-    control: SyncSender<FromShard>,
+    control: SyncSender<ToDispatcher>,
     shards: Vec<ShardBox>,
     closed: Receiver<ClosedLog>,
     signal: Arc<CutSignal>,
@@ -36,7 +35,7 @@ pub(super) struct UploadMailboxes {
 
 impl UploadMailboxes {
     pub fn attach(
-        control: SyncSender<FromShard>,
+        control: SyncSender<ToDispatcher>,
         shards: Vec<ShardBox>,
         lag_max: Option<Micros>,
         lease: Option<&Arc<LeaseGate>>,
@@ -56,7 +55,7 @@ impl UploadMailboxes {
 }
 
 fn send(shard: &ShardBox, order: UploadOrder) {
-    shard.send(ToShard::Upload(Box::new(UploadCall(order))));
+    shard.send(ToShard::Upload(Box::new(order)));
 }
 
 pub(super) struct UploadLink {
@@ -106,14 +105,14 @@ impl UploadLink {
         self.mailboxes.fence();
     }
 
-    pub fn control(&self) -> &SyncSender<FromShard> {
+    pub fn control(&self) -> &SyncSender<ToDispatcher> {
         &self.mailboxes.control
     }
 
     /// Returns `None` if the control thread's mailbox is full, or it is not serving.
     pub async fn inventory(&self, known: u64) -> Option<Inventory> {
         let (to, answer) = oneshot::channel();
-        self.mailboxes.control.try_send(ControlRequest::Inventory { known, to }.into()).ok()?;
+        self.mailboxes.control.try_send(ToDispatcher::Inventory { known, to }).ok()?;
         self.while_open(answer).await?.ok()
     }
 
@@ -122,8 +121,7 @@ impl UploadLink {
     }
 
     pub fn suspect(&self, log: &PartitionEntry, suspect: Suspect) {
-        let request = InternalRequest::Suspect { handle: log.handle, suspect };
-        self.shard(log.shard).send(ToShard::Internal(InternalCall::one_way(request)));
+        self.shard(log.shard).send(ToShard::suspect(log.handle, suspect));
     }
 
     /// Returns `None` if the log is not open.

@@ -52,7 +52,7 @@ use super::store::Store;
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::DriveSetup;
 use crate::shard::lease::{Attendance, LeaseGate};
-use crate::shard::mailbox::{FromShard, ShardBox};
+use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use crate::shard::upload::Inventory;
 use crate::types::Micros;
 use link::{UploadLink, UploadMailboxes};
@@ -78,7 +78,7 @@ pub(in crate::server) struct UploadParams<'a> {
     /// The number of concurrent multipart uploads.
     pub large_max: usize,
     pub monitor: RemoteMonitor,
-    pub control: SyncSender<FromShard>,
+    pub control: SyncSender<ToDispatcher>,
     pub shards: Vec<ShardBox>,
 }
 

@@ -17,7 +17,7 @@ use ringlog_engine::io::sim::SimIo;
 use ringlog_engine::log::Visibility;
 use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
 use ringlog_engine::shard::mailbox::{
-    CompactionOrder, FromShard, PartitionSpec, ToShard, TopicSettings,
+    CompactionOrder, PartitionSpec, ToControl, ToDispatcher, ToShard, TopicSettings,
 };
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{RecordsRange, TopicId};
@@ -172,7 +172,9 @@ impl Broker {
             self.unanswered -= 1;
         }
         for message in std::mem::take(&mut self.served.heard) {
-            let FromShard::SaveStart { handle, .. } = message else { continue };
+            let ToDispatcher::Control(ToControl::SaveStart { handle, .. }) = message else {
+                continue;
+            };
             let mut all = self.topics.iter().flat_map(|(_, entry)| &entry.partitions);
             let start = all.find(|one| one.handle == handle).map(|one| one.marks.now().start);
             self.served.mail.send(ToShard::StartSaved(handle, start.and_then(Offset::new)));
