@@ -1,16 +1,14 @@
 //! The immutable list of all topics. Each topic change builds a new list for all shards.
 //!
-//! Only the [`Marks`] in it change: a partition's shard publishes its offsets there, for any thread
+//! Only the [`TieringFlags`] and the [`Marks`] in it change: a partition's shard publishes its offsets there, for any thread
 //! to read.
 
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use hashbrown::HashTable;
 
-use super::new_log::NewLog;
-use crate::log::LastLeader;
 use crate::types::{Handle, ShardId};
 
 /// Bits of a handle that index the catalogue; the rest is the generation.
@@ -37,17 +35,6 @@ macro_rules! marks {
             pub scraped_last_stable: AtomicI64,
             /// Likewise, the offset after the last committed record.
             pub scraped_committed_end: AtomicI64,
-            /// The next producer id at the time when the partition was assigned to its shard.
-            pub first_new_producer: AtomicI64,
-            /// The topic has `remote.acks`. The control thread sets this before it has the shard
-            /// open or alter the partition.
-            pub remote_acks: AtomicBool,
-            /// The topic is copied to the bucket. This is set together with `remote_acks`.
-            pub is_copied: AtomicBool,
-            /// A start sets this before it has the shard recover the log.
-            pub last_leader: OnceLock<LastLeader>,
-            /// A log that the control thread has created and opened, until its shard takes it.
-            pub(super) new_log: NewLog,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }
@@ -134,13 +121,15 @@ pub struct PartitionEntry {
     pub marks: Arc<Marks>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct TopicEntry {
     pub name: String,
     pub id: [u8; 16],
     /// The topic's config overrides, as name and value.
     pub configs: Vec<(String, String)>,
     pub partitions: Vec<PartitionEntry>,
+    /// All versions of a topic's entry share this.
+    pub tiering: Arc<TieringFlags>,
 }
 
 impl TopicEntry {
@@ -149,12 +138,27 @@ impl TopicEntry {
     }
 
     pub(crate) fn is_copied(&self) -> bool {
-        self.partitions.first().is_some_and(|first| first.marks.is_copied.load(Ordering::Relaxed))
+        self.tiering.is_copied.load(Ordering::Relaxed)
     }
 
     pub fn has_remote_acks(&self) -> bool {
-        self.partitions.first().is_some_and(|first| first.marks.remote_acks.load(Ordering::Relaxed))
+        self.tiering.has_remote_acks.load(Ordering::Relaxed)
     }
+
+    /// Changes these two in all catalogues at once. The control thread calls this before it has the
+    /// shards open or alter the topic's partitions.
+    pub fn set_tiering(&self, is_copied: bool, has_remote_acks: bool) {
+        self.tiering.has_remote_acks.store(has_remote_acks, Ordering::Relaxed);
+        self.tiering.is_copied.store(is_copied, Ordering::Relaxed);
+    }
+}
+
+/// The settings of a topic for which the coordinator and the uploader cannot wait until they get the
+/// next catalogue.
+#[derive(Debug, Default)]
+pub struct TieringFlags {
+    is_copied: AtomicBool,
+    has_remote_acks: AtomicBool,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -273,7 +277,13 @@ mod tests {
                 marks: Arc::default(),
             };
             let (name, id, configs) = ("t".to_string(), [0; 16], Vec::new());
-            Arc::new(TopicEntry { name, id, configs, partitions: vec![partition] })
+            Arc::new(TopicEntry {
+                name,
+                id,
+                configs,
+                partitions: vec![partition],
+                ..Default::default()
+            })
         };
         let before = Catalogue::new(vec![entry(3)]);
         let after = Catalogue::new(vec![entry(4)]);

@@ -46,7 +46,7 @@ impl<I: Io> Shard<I> {
                 break;
             }
             let Ok(message) = self.inbox.try_recv() else { return };
-            let opens = matches!(message, ToShard::Open(_));
+            let opens = matches!(message, ToShard::Open(..));
             self.handle_message(message);
             self.events.end_step(Activity::Message);
             // Only one partition is opened per iteration while clients are served or while too
@@ -72,12 +72,12 @@ impl<I: Io> Shard<I> {
         let (now, is_stopping) = (self.events.now(), self.is_stopping());
         let is_opening = matches!(self.lifecycle, Lifecycle::Opening);
         let (ShardRefs { cx, connections, partitions, guard }, parts) = &mut self.split();
-        if is_opening && !matches!(message, ToShard::Open(_)) {
+        if is_opening && !matches!(message, ToShard::Open(..)) {
             partitions.open_queued(cx);
         }
         match message {
-            ToShard::Open(spec) if is_opening => partitions.open_at_start(cx, spec),
-            ToShard::Open(spec) => partitions.open(cx, spec),
+            ToShard::Open(spec, None) if is_opening => partitions.open_at_start(cx, spec),
+            ToShard::Open(spec, log) => partitions.open(cx, spec, log.map(|log| *log)),
             ToShard::OpenedAll => cx.control.send(ToControl::OpenedAll(partitions.recovered())),
             ToShard::Serve => {
                 connections.serve(cx);

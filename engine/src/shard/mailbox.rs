@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 
+use ringlog_kafka::stored::is_internal_topic;
 use tokio::sync::oneshot;
 
 use crate::access::AccessRules;
@@ -20,7 +21,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::Waker;
 use crate::io::{Errno, Io};
 use crate::log::{ClosedSegments, DetachedLog, LogConfig, OpenParams, Visibility};
-use crate::log::{Findings, Inspection};
+use crate::log::{Findings, Inspection, LastLeader, OpenError, OpenReport};
 use crate::policy::compaction::CompactionConfig;
 use crate::shard::catalogue::{Catalogue, Marks, TopicEntry};
 use crate::shard::coordinator::call::{Call, ReturnAddress};
@@ -48,6 +49,15 @@ pub struct TopicSettings {
     /// The codec for stored batches (`compression.type`). `None` keeps the producer's.
     pub compression: Option<Target>,
     pub compaction: CompactionConfig,
+    /// The topic asks for `remote.acks`, and is copied.
+    pub remote_acks: bool,
+}
+
+impl TopicSettings {
+    /// The coordinator's responses wait by the topics that they concern, and not by its own.
+    pub fn has_remote_acks(&self, topic: &str) -> bool {
+        self.remote_acks && !is_internal_topic(topic)
+    }
 }
 
 impl Default for TopicSettings {
@@ -59,6 +69,7 @@ impl Default for TopicSettings {
             log_append_time: false,
             compression: None,
             compaction: CompactionConfig::default(),
+            remote_acks: false,
         }
     }
 }
@@ -80,14 +91,27 @@ pub struct PartitionSpec {
     pub shown: Visibility,
     pub recovery_point: Option<Offset>,
     pub log_start: Option<Offset>,
+    /// `None` if the log may keep its leader epoch, whichever that is.
+    pub last_leader: Option<LastLeader>,
+    /// Producers with this id or a greater one were created after the partition got its shard.
+    pub first_new_producer: i64,
     pub marks: Arc<Marks>,
+}
+
+/// The result of opening a log on another thread than its shard's.
+pub struct RecoveredLog(pub Result<(DetachedLog, OpenReport), OpenError>);
+
+impl std::fmt::Debug for RecoveredLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("RecoveredLog")
+    }
 }
 
 impl PartitionSpec {
     pub(super) fn open_params(&self) -> OpenParams {
         let PartitionSpec { clean, recovery_point, log_start, unflushed_max, .. } = *self;
         let config = self.settings.log.clone();
-        let (visibility, last_leader) = (self.shown, self.marks.last_leader.get().copied());
+        let (visibility, last_leader) = (self.shown, self.last_leader);
         OpenParams {
             config,
             clean,
@@ -99,18 +123,18 @@ impl PartitionSpec {
         }
     }
 
-    /// Opens a log that the caller has just created durably, before its shard gets this spec.
-    pub fn open_new_log<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
-        let params = self.open_params();
-        let outcome = b.with_deferred_syncs(|b| DetachedLog::recover(b, &self.dir, &params));
-        self.marks.new_log.set(outcome);
+    /// Recovers the log on the caller's thread.
+    pub fn recover<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> RecoveredLog {
+        RecoveredLog(DetachedLog::recover(b, &self.dir, &self.open_params()))
     }
 }
 
 /// A message to a shard.
 #[derive(Debug)]
 pub enum ToShard {
-    Open(Box<PartitionSpec>),
+    /// A new partition comes with its log, because opening even an empty one takes a dozen file
+    /// calls, any of which may wait for a busy drive.
+    Open(Box<PartitionSpec>, Option<Box<RecoveredLog>>),
     /// All partitions of the start-up have been sent. The shard replies when they are open.
     OpenedAll,
     /// The shard may accept connections.

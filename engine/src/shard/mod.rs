@@ -71,7 +71,6 @@ mod internal_requests;
 mod iteration;
 mod label;
 mod metrics;
-mod new_log;
 mod partitions;
 mod produce;
 mod queued_fetch;

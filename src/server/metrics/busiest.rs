@@ -81,8 +81,8 @@ mod tests {
         let topic = TopicEntry {
             name: "t".to_string(),
             id: [0; 16],
-            configs: Vec::new(),
             partitions: (0..100).map(partition).collect(),
+            ..Default::default()
         };
         let catalogue = Catalogue::new(vec![Arc::new(topic)]);
         let found = |max| {

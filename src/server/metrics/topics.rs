@@ -95,7 +95,7 @@ mod tests {
             let partition = PartitionEntry { index: 0, handle, shard: ShardId(0), marks };
             partition.marks.publish(MarksNow { bytes: number.into(), ..MarksNow::default() });
             let (name, id) = (format!("t{number}"), u128::from(number).to_be_bytes());
-            Arc::new(TopicEntry { name, id, configs: Vec::new(), partitions: vec![partition] })
+            Arc::new(TopicEntry { name, id, partitions: vec![partition], ..Default::default() })
         };
         let catalogue = Arc::new(Catalogue::new((0..1007).map(topic).collect()));
         let metrics = Scrape { catalogue, ..Scrape::default() };

@@ -62,23 +62,28 @@ impl SimulatedServer {
         let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
             let partitions = (0..*partitions).zip(&mut handles).map(|(index, handle)| {
                 let marks = Arc::default();
-                mailbox.send(ToShard::Open(Box::new(PartitionSpec {
-                    handle,
-                    dir: dir(name, index),
-                    topic: (*name).into(),
-                    index,
-                    settings: settings.clone(),
-                    clean: false,
-                    unflushed_max: None,
-                    shown: Visibility::Written,
-                    recovery_point: None,
-                    log_start: None,
-                    marks: Arc::clone(&marks),
-                })));
+                mailbox.send(ToShard::Open(
+                    Box::new(PartitionSpec {
+                        handle,
+                        dir: dir(name, index),
+                        topic: (*name).into(),
+                        index,
+                        settings: settings.clone(),
+                        clean: false,
+                        unflushed_max: None,
+                        shown: Visibility::Written,
+                        recovery_point: None,
+                        log_start: None,
+                        last_leader: None,
+                        first_new_producer: 0,
+                        marks: Arc::clone(&marks),
+                    }),
+                    None,
+                ));
                 PartitionEntry { index, handle, shard: ShardId(0), marks }
             });
             let (name, partitions) = ((*name).into(), partitions.collect());
-            Arc::new(TopicEntry { name, id: [id; 16], configs: Vec::new(), partitions })
+            Arc::new(TopicEntry { name, id: [id; 16], partitions, ..Default::default() })
         });
         let catalogue = Arc::new(Catalogue::new(entries.collect()));
         mailbox.send(ToShard::Catalogue(Arc::clone(&catalogue)));

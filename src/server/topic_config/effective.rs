@@ -150,6 +150,7 @@ impl Values {
             ..base.clone()
         };
         TopicSettings {
+            remote_acks: self.is_on("remote.acks") && log.tiering.copies(),
             log,
             timestamp_before_max_ms: self.int("message.timestamp.before.max.ms"),
             timestamp_after_max_ms: self.int("message.timestamp.after.max.ms"),

@@ -1,7 +1,6 @@
 //! Resolves each topic setting from three layers: topic override, server default, built-in default.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::stored::is_internal_topic;
 
@@ -12,7 +11,7 @@ use super::value::Value;
 use super::{checks, notices};
 use crate::log::LogConfig;
 use crate::protocol::topics::ConfigSource;
-use crate::shard::catalogue::Marks;
+use crate::shard::catalogue::TopicEntry;
 use crate::shard::mailbox::TopicSettings;
 
 /// The settings that define the flush policy together.
@@ -77,8 +76,6 @@ impl SettingRow {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EffectiveSettings {
     pub settings: TopicSettings,
-    /// The topic asks for `remote.acks`, and is copied.
-    remote_acks: bool,
     pub rows: Vec<SettingRow>,
     /// Notices about values that are invalid or have no effect.
     pub notices: Vec<String>,
@@ -86,11 +83,9 @@ pub(crate) struct EffectiveSettings {
 
 impl EffectiveSettings {
     /// Publishes the settings that other threads read without the catalogue's change.
-    pub fn mark(&self, topic: &str, marks: &Marks) {
-        let (is_internal, tiering) = (is_internal_topic(topic), &self.settings.log.tiering);
-        // The coordinator's responses wait by the topics that they concern, not by its own.
-        marks.remote_acks.store(self.remote_acks && !is_internal, Relaxed);
-        marks.is_copied.store(tiering.copies() || is_internal, Relaxed);
+    pub fn publish(&self, topic: &TopicEntry) {
+        let is_copied = self.settings.log.tiering.copies() || is_internal_topic(&topic.name);
+        topic.set_tiering(is_copied, self.settings.has_remote_acks(&topic.name));
     }
 
     /// The overrides that give a topic these settings whatever a server's defaults are.
@@ -228,8 +223,7 @@ impl TopicDefaults {
             given: topic.get(name).map(Value::to_string),
         });
         let settings = values.settings(&self.base);
-        let remote_acks = values.is_on("remote.acks") && settings.log.tiering.copies();
-        EffectiveSettings { settings, remote_acks, rows: rows.collect(), notices }
+        EffectiveSettings { settings, rows: rows.collect(), notices }
     }
 
     /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited

@@ -76,8 +76,8 @@ impl Topics {
         // The shards do not read settings from the catalogue, so they keep their copies.
         self.set_catalogue(cx, self.catalogue().with(entries));
         for (entry, effective) in &altered {
+            effective.publish(entry);
             for partition in &entry.partitions {
-                effective.mark(&entry.name, &partition.marks);
                 let settings = Box::new(effective.settings.clone());
                 cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
             }

@@ -176,9 +176,9 @@ impl Topics {
                 continue;
             }
             let (file, defaults) = (self.store.file(), &self.defaults);
-            let existing = existing.as_ref().map_or(&[][..], |entry| &entry.partitions);
+            let existing = existing.unwrap_or_default();
             let leaders = leaders::of_added(file.placements.get(&topic.id), shards);
-            let assigned = self.table.assign(cx, file, defaults, &topic, Some(existing), leaders);
+            let assigned = self.table.assign(cx, file, defaults, &topic, Some(&existing), leaders);
             opening.add(cx, reply_to, assigned, notices);
         }
         opening.begin(&cx.shards);

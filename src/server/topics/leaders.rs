@@ -5,6 +5,8 @@
 //! gets the new pairs afterwards, so after a crash in between the epochs differ, and rise once
 //! more.
 
+use std::collections::HashMap;
+
 use super::store::TopicStore;
 use crate::io::Io;
 use crate::log::LastLeader;
@@ -13,7 +15,7 @@ use crate::server::context::Context;
 use crate::server::topic_file::TopicFile;
 use crate::server::topic_file::placement::TopicPlacement;
 use crate::shard::catalogue::{Catalogue, PartitionEntry};
-use crate::types::ShardId;
+use crate::types::{Handle, ShardId};
 
 /// The shard that is to open a partition.
 #[derive(Copy, Clone)]
@@ -72,8 +74,13 @@ pub(super) fn of_added(placement: Option<&TopicPlacement>, shards: Vec<ShardId>)
 }
 
 /// Stores the shards and epochs. Call it after recovery, and before any client is served.
-pub(super) fn record<I: Io>(cx: &mut Context<I>, store: &mut TopicStore, catalogue: &Catalogue) {
-    let last = |partition: &PartitionEntry| partition.marks.last_leader.get().copied();
+pub(super) fn record<I: Io>(
+    cx: &mut Context<I>,
+    store: &mut TopicStore,
+    catalogue: &Catalogue,
+    last_leaders: &HashMap<Handle, LastLeader>,
+) {
+    let last = |partition: &PartitionEntry| last_leaders.get(&partition.handle).copied();
     let has_moved = |partition: &&PartitionEntry| last(partition).is_some_and(|it| it.has_changed);
     let epoch = |partition: &PartitionEntry| match partition.marks.if_open() {
         Some(marks) => marks.epoch as i32,

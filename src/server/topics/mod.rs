@@ -143,7 +143,8 @@ impl Topics {
     /// Called when all partitions are recovered and none has taken an append yet. Returns true if
     /// the coordinator is now loading stored transactions.
     pub fn on_recovered<I: Io>(&mut self, cx: &mut Context<I>) -> bool {
-        leaders::record(cx, &mut self.store, self.table.catalogue());
+        let last_leaders = self.table.take_last_leaders();
+        leaders::record(cx, &mut self.store, self.table.catalogue(), &last_leaders);
         window::reset_all(cx, &mut self.store, self.table.catalogue(), &self.defaults);
         self.groups.resume_deletions(self.file(), cx.dirs.are_all_online(self.file()));
         self.groups.resume_transactions()

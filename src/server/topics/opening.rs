@@ -53,10 +53,11 @@ impl Opening {
             if let ToShard::Offline { why, .. } = &order {
                 error = Some(why.to_string());
                 cx.send(shard, order);
-            } else if let ToShard::Open(spec) = &order {
-                spec.open_new_log(&mut cx.disk.without_retries());
+            } else if let ToShard::Open(spec, _) = order {
+                // The log was just created durably, so its recovery needs no syncs.
+                let log = cx.disk.without_retries().with_deferred_syncs(|b| spec.recover(b));
                 self.unopened.insert(spec.handle, (shard, self.topics.len()));
-                self.unsent[usize::from(shard.0)].push_back(order);
+                self.unsent[usize::from(shard.0)].push_back(ToShard::Open(spec, Some(log.into())));
             }
         }
         self.topics.push(OpeningTopic { reply_to, entry: Arc::new(entry), notices, error });

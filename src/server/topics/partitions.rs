@@ -3,11 +3,10 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 use super::adoption;
 use super::leaders::NewLeader;
-use crate::log::Visibility;
+use crate::log::{LastLeader, Visibility};
 use crate::policy::place::PartitionCounts;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
@@ -28,13 +27,23 @@ pub(super) struct PartitionTable {
     loads: PartitionCounts,
     unservable: Unservable,
     offline: HashMap<Handle, String>,
+    /// The leaders of the previous run, until the start has stored the new ones.
+    last_leaders: HashMap<Handle, LastLeader>,
 }
 
 impl PartitionTable {
     pub fn new(unservable: Unservable, shards: usize) -> PartitionTable {
-        let (catalogue, free_indexes, next_index, offline) = Default::default();
+        let (catalogue, free_indexes, next_index, offline, last_leaders) = Default::default();
         let loads = PartitionCounts::new(shards);
-        PartitionTable { catalogue, free_indexes, next_index, loads, unservable, offline }
+        PartitionTable {
+            catalogue,
+            free_indexes,
+            next_index,
+            loads,
+            unservable,
+            offline,
+            last_leaders,
+        }
     }
 
     pub fn catalogue(&self) -> &Arc<Catalogue> {
@@ -58,37 +67,41 @@ impl PartitionTable {
         file: &TopicFile,
         defaults: &TopicDefaults,
         topic: &StoredTopic,
-        existing: Option<&[PartitionEntry]>,
+        existing: Option<&TopicEntry>,
         leaders: Vec<NewLeader>,
     ) -> (TopicEntry, OpenOrders) {
         let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
-        let (mut partitions, mut orders) = (existing.unwrap_or_default().to_vec(), Vec::new());
+        let TopicEntry { mut partitions, tiering, .. } = existing.cloned().unwrap_or_default();
+        let mut orders = Vec::new();
         for (index, NewLeader { shard, last }) in (partitions.len() as u32..).zip(leaders) {
             self.loads.add(shard.0.into());
             let handle = catalogue::handle(self.allocate_index(), file.generation);
             let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
-            entry.marks.first_new_producer.store(cx.producer_ids.next(), Relaxed);
-            last.into_iter().for_each(|last| _ = entry.marks.last_leader.set(last));
-            effective.mark(name, &entry.marks);
+            self.last_leaders.extend(last.filter(|_| existing.is_none()).map(|it| (handle, it)));
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
-                Ok(dir) => ToShard::Open(Box::new(PartitionSpec {
-                    handle,
-                    dir: dir.log_dir(name, index),
-                    topic: name.clone(),
-                    index,
-                    settings: effective.settings.clone(),
-                    clean: existing.is_some() || dir.was_clean(),
-                    unflushed_max: topic.unflushed_bytes,
-                    shown: if topic.shows_durable {
-                        Visibility::Durable
-                    } else {
-                        Visibility::Written
-                    },
-                    recovery_point: dir.recovery_point(name, index),
-                    log_start: dir.log_start(name, index),
-                    marks: Arc::clone(&entry.marks),
-                })),
+                Ok(dir) => ToShard::Open(
+                    Box::new(PartitionSpec {
+                        handle,
+                        dir: dir.log_dir(name, index),
+                        topic: name.clone(),
+                        index,
+                        settings: effective.settings.clone(),
+                        clean: existing.is_some() || dir.was_clean(),
+                        unflushed_max: topic.unflushed_bytes,
+                        shown: if topic.shows_durable {
+                            Visibility::Durable
+                        } else {
+                            Visibility::Written
+                        },
+                        recovery_point: dir.recovery_point(name, index),
+                        log_start: dir.log_start(name, index),
+                        last_leader: last,
+                        first_new_producer: cx.producer_ids.next(),
+                        marks: Arc::clone(&entry.marks),
+                    }),
+                    None,
+                ),
                 Err(why) => {
                     tracing::error!("{name}-{index} stays offline: {why}");
                     entry.marks.set_offline();
@@ -101,7 +114,13 @@ impl PartitionTable {
         }
         let id = topic_id(&topic.id).into_bytes();
         let configs = topic.configs.clone().into_iter().collect();
-        (TopicEntry { name: name.clone(), id, configs, partitions }, orders)
+        let entry = TopicEntry { name: name.clone(), id, configs, partitions, tiering };
+        effective.publish(&entry);
+        (entry, orders)
+    }
+
+    pub fn take_last_leaders(&mut self) -> HashMap<Handle, LastLeader> {
+        std::mem::take(&mut self.last_leaders)
     }
 
     fn allocate_index(&mut self) -> u32 {

@@ -52,7 +52,7 @@ fn a_partition_that_awaits_its_recovery_keeps_its_rows() {
     assert_eq!(rows_in(&world, "/b"), [ROW; 4], "after a periodic checkpoint");
 
     let mut requests = inbox.try_iter().filter_map(|order| match order {
-        ToShard::Open(spec) => Some(ToControl::SaveStart { shard, handle: spec.handle }.into()),
+        ToShard::Open(spec, _) => Some(ToControl::SaveStart { shard, handle: spec.handle }.into()),
         _ => None,
     });
     control.handle_all(requests.next().unwrap(), requests);

@@ -184,23 +184,28 @@ impl SimShard {
         for index in 0..setup.partitions {
             let handle = catalogue::handle(index, 1);
             let marks = Arc::default();
-            self.mail.send(ToShard::Open(Box::new(PartitionSpec {
-                handle,
-                dir: partition_dir(index),
-                topic: "t".into(),
-                index,
-                settings: setup.settings.clone(),
-                clean,
-                unflushed_max: None,
-                shown: Visibility::Written,
-                recovery_point: Offset::new(point),
-                log_start: None,
-                marks: Arc::clone(&marks),
-            })));
+            self.mail.send(ToShard::Open(
+                Box::new(PartitionSpec {
+                    handle,
+                    dir: partition_dir(index),
+                    topic: "t".into(),
+                    index,
+                    settings: setup.settings.clone(),
+                    clean,
+                    unflushed_max: None,
+                    shown: Visibility::Written,
+                    recovery_point: Offset::new(point),
+                    log_start: None,
+                    last_leader: None,
+                    first_new_producer: 0,
+                    marks: Arc::clone(&marks),
+                }),
+                None,
+            ));
             partitions.push(PartitionEntry { index, handle, shard: ShardId(0), marks });
             self.handles.push(handle);
         }
-        let entry = TopicEntry { name: "t".into(), id: [7; 16], configs: Vec::new(), partitions };
+        let entry = TopicEntry { name: "t".into(), id: [7; 16], partitions, ..Default::default() };
         self.mail.send(ToShard::Catalogue(Arc::new(Catalogue::new(vec![Arc::new(entry)]))));
         self.mail.send(ToShard::Serve);
         self.turns(4);
@@ -208,19 +213,24 @@ impl SimShard {
 
     /// Opens one more partition, whose directory is `dir`.
     pub fn open_in(&mut self, setup: &Setup, handle: Handle, dir: &Path) {
-        self.mail.send(ToShard::Open(Box::new(PartitionSpec {
-            handle,
-            dir: dir.to_path_buf(),
-            topic: "t".into(),
-            index: 99,
-            settings: setup.settings.clone(),
-            clean: true,
-            unflushed_max: None,
-            shown: Visibility::Written,
-            recovery_point: None,
-            log_start: None,
-            marks: Arc::default(),
-        })));
+        self.mail.send(ToShard::Open(
+            Box::new(PartitionSpec {
+                handle,
+                dir: dir.to_path_buf(),
+                topic: "t".into(),
+                index: 99,
+                settings: setup.settings.clone(),
+                clean: true,
+                unflushed_max: None,
+                shown: Visibility::Written,
+                recovery_point: None,
+                log_start: None,
+                last_leader: None,
+                first_new_producer: 0,
+                marks: Arc::default(),
+            }),
+            None,
+        ));
         self.turns(4);
     }
 

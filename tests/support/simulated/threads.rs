@@ -321,7 +321,7 @@ impl Threads {
 
     fn note(&mut self, message: &ToShard) {
         match message {
-            ToShard::Open(spec) => drop(self.specs.insert(spec.handle.0, (**spec).clone())),
+            ToShard::Open(spec, _) => drop(self.specs.insert(spec.handle.0, (**spec).clone())),
             ToShard::Offline { handle, why } => {
                 drop(self.offline.insert(handle.0, why.to_string()))
             }

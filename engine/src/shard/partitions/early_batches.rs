@@ -9,7 +9,6 @@
 //! `remote.acks` any is, because after a takeover its retry would be acked as a duplicate.
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering::Relaxed;
 
 use crate::format::name::TOPIC_NAME_LEN_MAX;
 use crate::log::{FirstBatch, Partition};
@@ -45,7 +44,7 @@ impl EarlyBatches {
 
     /// Passes a partition's batches to its log, which clients can reach from now on.
     pub(super) fn hand_over(&mut self, spec: &PartitionSpec, log: &mut Partition, now: Micros) {
-        let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
+        let has_remote_acks = spec.settings.has_remote_acks(&spec.topic);
         self.0.retain(|early| {
             let is_own = early.index == spec.index.cast_signed() && *early.topic == *spec.topic;
             if is_own && (has_remote_acks || early.batch.base_sequence == 0) {

@@ -1,7 +1,7 @@
 //! Opens a partition: recovers its log and gives it a slot.
 //!
-//! Recovery blocks the shard. At start-up no client is served yet, and later logs arrive recovered:
-//! see `new_log`. Only a read-only one is recovered beside clients: see `reopen`.
+//! Recovery blocks the shard. At start-up no client is served yet, and later logs arrive recovered.
+//! Only a read-only one is recovered beside clients: see `reopen`.
 
 use super::open_partition::OpenPartition;
 use super::parallel_recovery::ParallelRecovery;
@@ -12,8 +12,7 @@ use crate::io::blocking::BlockingFs;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
 use crate::shard::catalogue::Catalogue;
 use crate::shard::context::Context;
-use crate::shard::mailbox::{PartitionSpec, Recovered, ToControl};
-use crate::shard::new_log::Outcome;
+use crate::shard::mailbox::{PartitionSpec, Recovered, RecoveredLog, ToControl};
 use crate::types::{Handle, Micros};
 
 /// Kafka's `log.initial.task.delay.ms`.
@@ -28,7 +27,7 @@ impl Partitions {
     /// Like [`Self::open`] during start-up, where the partition may wait for [`Self::open_queued`].
     pub fn open_at_start<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
         if !self.recovery.is_on() {
-            self.open(cx, spec);
+            self.open(cx, spec, None);
         } else if self.recovery.push(*spec) {
             self.open_queued(cx);
         }
@@ -43,25 +42,20 @@ impl Partitions {
     /// Opens the partitions that wait for their recovery.
     pub fn open_queued<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         for (spec, outcome) in self.recovery.run() {
-            self.attach(cx, Box::new(spec), outcome);
+            self.open(cx, Box::new(spec), outcome);
         }
     }
 
-    /// Opens a partition and reports the result to the control thread.
-    pub fn open<I: Io>(&mut self, cx: &mut Context<'_, I>, spec: Box<PartitionSpec>) {
-        let outcome = spec.marks.new_log.take();
-        self.attach(cx, spec, outcome);
-    }
-
-    /// Serves the log that another thread has recovered, or else recovers it here.
-    fn attach<I: Io>(
+    /// Serves the log that another thread has recovered, or else recovers it here. The control
+    /// thread gets the result.
+    pub fn open<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         spec: Box<PartitionSpec>,
-        outcome: Option<Outcome>,
+        outcome: Option<RecoveredLog>,
     ) {
         let log = match outcome {
-            Some(outcome) => self
+            Some(RecoveredLog(outcome)) => self
                 .record_recovery(&spec, outcome.map(|(log, report)| (log.attach(cx.pool), report))),
             None => self.open_log(cx, &spec),
         };

@@ -87,7 +87,7 @@ impl OpenPartition {
         drive: usize,
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
-        let has_remote_acks = spec.marks.remote_acks.load(Relaxed);
+        let has_remote_acks = spec.settings.has_remote_acks(&spec.topic);
         prepare_recovered(&mut log, has_remote_acks);
         OpenPartition {
             handle: spec.handle,
@@ -163,9 +163,8 @@ impl OpenPartition {
         &self.settings
     }
 
-    /// Producers with this id or a greater one were created after the partition was opened.
     pub fn first_new_producer(&self) -> i64 {
-        self.marks.first_new_producer.load(Relaxed)
+        self.spec.first_new_producer
     }
 
     pub fn is_closed_to_clients(&self) -> bool {
@@ -274,7 +273,7 @@ impl OpenPartition {
         self.log.set_policy(settings.log.flush, NOBODY, now);
         self.log.swap_gate_mut().note_new_settings();
         self.settings = settings;
-        let has_remote_acks = self.marks.remote_acks.load(Relaxed);
+        let has_remote_acks = self.settings.has_remote_acks(&self.spec.topic);
         if std::mem::replace(&mut self.copy.has_remote_acks, has_remote_acks) && !has_remote_acks {
             self.log.verify_transactions_again();
             let staged_end = self.log.staged_end();

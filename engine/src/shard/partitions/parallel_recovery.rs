@@ -12,9 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::log::DetachedLog;
-use crate::shard::mailbox::PartitionSpec;
-use crate::shard::new_log::Outcome;
+use crate::shard::mailbox::{PartitionSpec, RecoveredLog};
 
 const THREADS_MAX: usize = 8;
 /// The memory and the descriptors that one thread may take from its idle shard.
@@ -58,10 +56,10 @@ impl ParallelRecovery {
     }
 
     /// Recovers all queued partitions. One has no outcome if no thread could be started for it.
-    pub fn run(&mut self) -> impl Iterator<Item = (PartitionSpec, Option<Outcome>)> + use<> {
+    pub fn run(&mut self) -> impl Iterator<Item = (PartitionSpec, Option<RecoveredLog>)> + use<> {
         let specs = std::mem::take(&mut self.queued);
         self.is_sealing |= !specs.is_empty();
-        let mut outcomes: Vec<Option<Outcome>> = specs.iter().map(|_| None).collect();
+        let mut outcomes: Vec<Option<RecoveredLog>> = specs.iter().map(|_| None).collect();
         let next = AtomicUsize::new(0);
         std::thread::scope(|scope| {
             let spawn = |_| {
@@ -79,13 +77,13 @@ impl ParallelRecovery {
 }
 
 /// Takes one partition after the other until none is left. Returns each outcome with its index.
-fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, Outcome)> {
+fn recover_some(specs: &[PartitionSpec], next: &AtomicUsize) -> Vec<(usize, RecoveredLog)> {
     let Ok(mut io) = SyscallIo::new(SyscallOptions::inline()) else { return Vec::new() };
     let mut blocking = BlockingFs::with_retries(&mut io, Pool::new(THREAD_BYTES));
     let mut outcomes = Vec::new();
     loop {
         let at = next.fetch_add(1, Ordering::Relaxed);
         let Some(spec) = specs.get(at) else { return outcomes };
-        outcomes.push((at, DetachedLog::recover(&mut blocking, &spec.dir, &spec.open_params())));
+        outcomes.push((at, spec.recover(&mut blocking)));
     }
 }

@@ -92,7 +92,13 @@ mod tests {
     fn catalogue(ids: std::ops::Range<u8>) -> Arc<Catalogue> {
         let topics = ids.map(|id| {
             let (configs, partitions) = Default::default();
-            Arc::new(TopicEntry { name: id.to_string(), id: [id; 16], configs, partitions })
+            Arc::new(TopicEntry {
+                name: id.to_string(),
+                id: [id; 16],
+                configs,
+                partitions,
+                ..Default::default()
+            })
         });
         Catalogue::new(topics.collect()).into()
     }

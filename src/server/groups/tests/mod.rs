@@ -61,7 +61,7 @@ impl MemoryLog {
                 marks: Arc::default(),
             });
             let (name, partitions) = (name.into(), partitions.collect());
-            Arc::new(TopicEntry { name, id: [id; 16], configs: Vec::new(), partitions })
+            Arc::new(TopicEntry { name, id: [id; 16], partitions, ..Default::default() })
         };
         let topics = vec![topic(OFFSETS_TOPIC, 1, 0, 1), topic("t", 2, 1, PARTITIONS as u32)];
         let (bytes, ends) = (Vec::with_capacity(256 * MIB).into(), Vec::with_capacity(MIB).into());

@@ -3,7 +3,6 @@
 
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -205,7 +204,7 @@ impl CommitLoop {
             return None;
         }
         let marks = &partition.id.entry.marks;
-        let acked = marks.if_open().filter(|_| marks.remote_acks.load(Relaxed));
+        let acked = marks.if_open().filter(|_| partition.id.topic.has_remote_acks());
         let ready = progress.ready_manifest(CommitFacts {
             tail: head.journal.tails.get(&partition.id.prefix),
             is_announced: self.cx.is_announced(&partition.id),

@@ -1,7 +1,5 @@
 //! Decides whether the ticks may continue without a log that is offline or unreadable.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use ringlog_kafka::stored::is_internal_topic;
 
 use super::progress::CopyProgress;
@@ -17,10 +15,9 @@ const STAYS_AT_CUT: &str = "so the bucket stays at its last consistent cut. Fail
 
 /// Fails if a tick without this log could tear a transaction that has remote acks.
 pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
-    let has_remote_acks = |id: &Identity| id.entry.marks.remote_acks.load(Relaxed);
-    let is_needed = has_remote_acks(id)
+    let is_needed = id.topic.has_remote_acks()
         || is_internal_topic(&id.topic.name)
-            && cx.partitions().iter().any(|it| has_remote_acks(&it.id));
+            && cx.partitions().iter().any(|it| it.id.topic.has_remote_acks());
     if !is_needed {
         return Ok(());
     }

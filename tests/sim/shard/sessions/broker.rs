@@ -70,7 +70,7 @@ impl Broker {
         let handle = catalogue::handle(self.handles_used, 1);
         if !self.topics.iter().any(|(name, _)| *name == topic) {
             let id = u128::from(self.handles_used).to_be_bytes();
-            let entry = TopicEntry { name: topic.into(), id, configs: vec![], partitions: vec![] };
+            let entry = TopicEntry { name: topic.into(), id, ..Default::default() };
             self.topics.push((topic, entry));
         }
         let (_, entry) = self.topics.iter_mut().find(|(name, _)| *name == topic).unwrap();
@@ -83,19 +83,24 @@ impl Broker {
         if let Some(batches) = batches {
             self.served.world.write_file_durably(dir.join(file_name(0, FileKind::Log)), batches);
         }
-        self.served.mail.send(ToShard::Open(Box::new(PartitionSpec {
-            handle,
-            dir,
-            topic: topic.into(),
-            index,
-            settings: self.settings.clone(),
-            clean: false,
-            unflushed_max: None,
-            shown: Visibility::Written,
-            recovery_point: None,
-            log_start: None,
-            marks: Arc::clone(&marks),
-        })));
+        self.served.mail.send(ToShard::Open(
+            Box::new(PartitionSpec {
+                handle,
+                dir,
+                topic: topic.into(),
+                index,
+                settings: self.settings.clone(),
+                clean: false,
+                unflushed_max: None,
+                shown: Visibility::Written,
+                recovery_point: None,
+                log_start: None,
+                last_leader: None,
+                first_new_producer: 0,
+                marks: Arc::clone(&marks),
+            }),
+            None,
+        ));
         entry.partitions.push(PartitionEntry { index, handle, shard: ShardId(0), marks });
         self.served.turns(2);
         Key { topic, id: entry.id, index: index as i32 }
