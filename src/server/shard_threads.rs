@@ -32,10 +32,10 @@ use crate::shard::kafka::cluster::Cluster;
 use crate::shard::mailbox::{ControlBox, ShardBox, ToControl, ToDispatcher, ToShard};
 use crate::shard::mailbox_wait::WaitFlag;
 use crate::shard::security::ShardSecurity;
-use crate::shard::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
 use crate::shard::{
     ColdReads, DriveSetup, FetchConfig, Hello, ShardConfig, ShardLimits, workers_for_drives,
 };
+use crate::shard::{STOP_SYNCFS_FLUSHES_MIN, ShardListeners, ShardSetup};
 use crate::types::{Micros, ShardId};
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
@@ -320,9 +320,11 @@ impl ShardThread {
             worker_cpus: self.worker_cpus(),
             limits: self.config.memory.shard,
             pool: Pool::new(self.config.shard_memory_bytes),
-            listener,
-            kafka: listeners.into_iter().zip(clusters).collect(),
-            security: self.security,
+            listeners: ShardListeners {
+                native: listener,
+                kafka: listeners.into_iter().zip(clusters).collect(),
+                security: self.security,
+            },
             inbox,
             wait_flag,
             control: ControlBox::new(self.control),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::ShardConfig;
 use super::catalogue::Catalogue;
-use super::drives::Drives;
+use super::disk::Disk;
 use super::event_loop::EventLoop;
 use super::mailbox::ControlBox;
 use super::metrics::ShardMetrics;
@@ -17,7 +17,7 @@ pub(super) struct Context<'a, I: Io> {
     pub events: &'a mut EventLoop<I>,
     pub work: &'a mut WorkBudget,
     pub offload: &'a mut Offload,
-    pub drives: &'a mut Drives,
+    pub disk: &'a mut Disk,
     pub metrics: &'a mut ShardMetrics,
     pub control: &'a mut ControlBox,
     pub config: &'a ShardConfig,

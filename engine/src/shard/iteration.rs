@@ -43,9 +43,7 @@ impl<I: Io> Shard<I> {
         self.read_inbox();
         self.step_snapshot();
         self.wake_due();
-        if self.drives.has_unsettled() {
-            self.drives.settle(self.events.now(), |handle| self.partitions.log(handle));
-        }
+        self.disk.settle(self.events.now(), |handle| self.partitions.log(handle));
         self.stage_internal_appends();
         self.handle_requests();
         self.plan_logs();
@@ -71,8 +69,7 @@ impl<I: Io> Shard<I> {
             || self.connections.has_work()
             || self.partitions.has_work();
         let has_backpressure = self.connections.has_blocked()
-            || self.fetches.awaits_drive()
-            || self.drives.has_waiting_reads()
+            || self.disk.has_waiting_reads()
             || self.internal.has_queued_appends();
         match self.next_deadline() {
             _ if is_busy => Wait::No,
@@ -153,6 +150,7 @@ impl<I: Io> Shard<I> {
         };
         self.partitions
             .next_deadline()
+            .min(self.disk.next_deadline())
             .min(self.fetches.next_deadline())
             .min(self.connections.next_login_deadline())
             .min(self.remote_acks.next_deadline())
@@ -193,11 +191,11 @@ impl<I: Io> Shard<I> {
                     .unwrap_or_else(|| format!("a sealed segment's file ends at byte {}", cut.pos));
                 log_seldom!(error, "fetch: the response to {} is truncated: {why}", cut.peer);
             }
-            Label::Log { slot, local } => refs.partitions.done(slot, local, done, cx.events.now()),
-            Label::SyncFs => refs.partitions.synced(cx, done.result),
-            Label::StopSyncFs => refs.partitions.stop_synced(cx, done.result.err()),
-            Label::JournalCommit(index) => refs.partitions.committed(cx, index, done),
-            Label::JournalFile(index) => refs.partitions.journal_file_done(cx, index, done),
+            Label::Log { slot, local } => refs.partitions.on_log_done(cx, slot, local, done),
+            Label::SyncFs => refs.partitions.on_syncfs(cx, done.result.err()),
+            Label::StopSyncFs => refs.partitions.on_stop_syncfs(cx, done.result.err()),
+            Label::JournalCommit(index) => refs.partitions.on_commit_done(cx, index, done),
+            Label::JournalFile(index) => refs.partitions.on_journal_file_done(cx, index, done),
             Label::Fetch(id) => parts.fetches.done(refs, id, done),
             Label::DiskRead { drive, task } => {
                 parts.fetches.disk_read_done(refs, drive.into(), task, done)
@@ -307,12 +305,10 @@ impl<I: Io> Shard<I> {
 
     /// Submits the cold reads that the fetches of this iteration have queued.
     fn submit_disk_reads(&mut self) {
-        if self.fetches.has_loads() || self.fetches.awaits_drive() {
+        if self.fetches.has_loads() || self.disk.has_waiting_reads() {
             let (refs, parts) = &mut self.split();
             parts.fetches.submit_disk_reads(refs);
-        }
-        if self.drives.has_waiting_reads() {
-            self.drives.submit_reads(&mut self.events);
+            self.disk.submit_streamed_reads(&mut self.events);
         }
     }
 

@@ -16,27 +16,25 @@ impl WaitFlag {
     }
 }
 
-#[derive(Default)]
 pub(super) struct MailboxWait {
-    /// A shard from `Shard::new` alone has none. Nobody wakes it, so it tries in each iteration.
-    flag: Option<WaitFlag>,
+    flag: WaitFlag,
     was_just_raised: bool,
 }
 
 impl MailboxWait {
     pub fn new(flag: WaitFlag) -> MailboxWait {
-        MailboxWait { flag: Some(flag), was_just_raised: false }
+        MailboxWait { flag, was_just_raised: false }
     }
 
     /// Raises the flag. Returns true if the shard must try again before it sleeps.
     pub fn begin(&mut self) -> bool {
-        self.was_just_raised = self.flag.as_ref().is_none_or(|flag| !flag.0.swap(true, SeqCst));
+        self.was_just_raised = !self.flag.0.swap(true, SeqCst);
         fence(SeqCst);
         self.was_just_raised
     }
 
     /// Returns true if another try may succeed.
     pub fn is_over(&self) -> bool {
-        self.was_just_raised || self.flag.as_ref().is_none_or(|flag| !flag.0.load(SeqCst))
+        self.was_just_raised || !self.flag.0.load(SeqCst)
     }
 }

@@ -51,7 +51,6 @@ pub mod mailbox_wait;
 pub mod security;
 #[cfg(feature = "unstable-internals")]
 pub mod simulated;
-pub mod thread;
 pub mod upload;
 
 mod brokers;
@@ -59,8 +58,8 @@ mod config;
 mod connections;
 mod context;
 mod coordinator;
+mod disk;
 mod disk_requests;
-mod drives;
 mod drop_behind;
 mod error;
 mod event_loop;
@@ -85,24 +84,25 @@ mod stop;
 mod transactions;
 mod work;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
-use crate::io::{FileId, Io};
-use crate::log::Partition;
+use crate::io::syscall::SyscallIo;
+use crate::io::uring::UringIo;
+use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
-use crate::types::{Handle, Micros};
-use brokers::cluster::Cluster;
+use crate::types::Micros;
 use catalogue::Catalogue;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
 use coordinator::forward::Forwarder;
-use drives::Drives;
+use disk::{Disk, StopFlushes};
+use downloads::DownloadLink;
 use event_loop::EventLoop;
 use fetch::Fetches;
 use guard::{Guard, Rights};
@@ -120,11 +120,11 @@ use work::{Offload, QUOTA_NS, WorkBudget};
 
 pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
+pub use connections::ShardListeners;
 pub use coordinator::call::ReturnAddress;
 pub use coordinator::groups_mailbox;
 pub use coordinator::reply::CallReply;
-pub use drives::DriveSetup;
-pub use partitions::workers_for_drives;
+pub use disk::{DriveSetup, workers_for_drives};
 pub use partitions::{JournalConfig, traffic};
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
@@ -133,6 +133,73 @@ const IDLE_PART: usize = 4;
 const CHUNK_FILES_MAX: usize = 64;
 /// The shard spends at most one in this many of its files on the `syncfs` calls of a shutdown.
 const FILES_PER_WITNESS: usize = 32;
+
+/// At a shutdown, a `syncfs` replaces this many flushes or more.
+pub const STOP_SYNCFS_FLUSHES_MIN: usize = 8;
+
+/// All that a shard needs beside its engine, to which the listeners belong.
+pub struct ShardSetup {
+    pub config: ShardConfig,
+    pub limits: ShardLimits,
+    pub pool: Pool,
+    pub listeners: ShardListeners,
+    pub inbox: Receiver<ToShard>,
+    pub wait_flag: WaitFlag,
+    pub control: ControlBox,
+    pub downloads: Option<DownloadLink>,
+    pub journal: Option<JournalConfig>,
+    /// The data directories whose journals commit by a write and an `fdatasync`, not `RWF_DSYNC`.
+    pub flushed_commit_dirs: Vec<PathBuf>,
+    /// The data directories in which a shutdown may replace flushes by a `syncfs`.
+    pub stop_syncfs_dirs: Vec<PathBuf>,
+    pub stop_syncfs_flushes_min: usize,
+    /// The cores that the machine has left for more shards.
+    pub spare_cores: usize,
+    pub drives: Vec<DriveSetup>,
+    /// The CPUs of the offload thread.
+    pub worker_cpus: Vec<usize>,
+}
+
+/// Generic code is compiled in the crate that names its types. The two entry points here name them,
+/// so the whole hot path is compiled in one unit with this module, whoever calls it.
+impl ShardSetup {
+    pub fn run_on_uring(self, io: UringIo) -> Result<(), Errno> {
+        self.run(io)
+    }
+
+    pub fn run_on_syscalls(self, io: SyscallIo) -> Result<(), Errno> {
+        self.run(io)
+    }
+
+    /// The body of a shard's thread: it runs the event loop until shutdown.
+    fn run<I: Io>(self, io: I) -> Result<(), Errno> {
+        let (id, wanted) = (self.config.id, self.config.connections_max);
+        // All shards have the same setting, so only one logs it.
+        if let (0, Some(path)) = (id.0, self.config.fetch.forced_path) {
+            let name = path.name();
+            tracing::debug!(
+                "fetch path: {name} for every response from the page cache (--fetch-path)"
+            );
+        }
+        let (cpus, waker) = (self.worker_cpus.clone(), io.waker());
+        let mut shard = Shard::new(io, self);
+        shard.offload.use_thread(format!("offload-{id}"), cpus, waker);
+        shard.partitions.recover_in_parallel(shard.pool.bytes_max(), shard.config.files_max);
+        let taken = shard.config.connections_max;
+        // A ring's size is a power of two, so a few are often missing.
+        if taken < wanted - wanted / 10 {
+            tracing::warn!(
+                "shard {id}: accepts only {taken} connections at once, not {wanted}, because its \
+                 ring or its memory is too small; raise `ulimit -l` or --shard-memory, or lower \
+                 --connections-max"
+            );
+        }
+        while !shard.is_ended() {
+            shard.tick()?;
+        }
+        Ok(())
+    }
+}
 
 #[derive(Debug)]
 enum Lifecycle {
@@ -149,11 +216,11 @@ enum Lifecycle {
 }
 
 /// A shard. Create it on the thread that runs it: its engine belongs to that thread.
-pub struct Shard<I: Io> {
+struct Shard<I: Io> {
     events: EventLoop<I>,
     work: WorkBudget,
     offload: Offload,
-    drives: Drives,
+    disk: Disk,
     metrics: ShardMetrics,
     connections: Connections,
     guard: Guard,
@@ -208,19 +275,13 @@ struct Parts<'a> {
 }
 
 impl<I: Io> Shard<I> {
-    /// `listener` belongs to `io`; `pool` is the shard's whole buffer memory.
-    pub fn new(
-        mut io: I,
-        pool: Pool,
-        mut config: ShardConfig,
-        listener: FileId,
-        inbox: Receiver<ToShard>,
-        control: ControlBox,
-    ) -> Shard<I> {
-        let syncfs_file = config.syncfs_by.as_ref().and_then(|path| {
-            let opened = BlockingFs::new(&mut io, pool.clone()).open(path, OpenHow::default());
-            opened.inspect_err(|errno| tracing::warn!("{}: {errno}", path.display())).ok()
-        });
+    /// The server, the simulators and the fuzzers all get their shards from here.
+    fn new(mut io: I, setup: ShardSetup) -> Shard<I> {
+        let ShardSetup { mut config, pool, limits, .. } = setup;
+        let syncfs_file = config
+            .syncfs_by
+            .as_ref()
+            .and_then(|path| open_for_syncfs(&mut BlockingFs::new(&mut io, pool.clone()), path));
         // Idle connections must exhaust neither the engine nor the memory, or the shard could not
         // respond or even shut down.
         let by_memory = (pool.bytes_max() / IDLE_PART / CHUNK_BYTES_MIN).max(1);
@@ -228,18 +289,32 @@ impl<I: Io> Shard<I> {
         let mut events = EventLoop::new(io);
         // The blocking open above may have consumed the wake-up of a message.
         events.stay_awake();
+        // The witnesses, the journal and the chunk cache take descriptors from the logs' share.
+        let mut witnesses = Vec::new();
+        for dir in setup.stop_syncfs_dirs.into_iter().take(config.files_max / FILES_PER_WITNESS) {
+            let witness = events.run_blocking(&pool, |fs| open_for_syncfs(fs, &dir.join(META)));
+            witnesses.extend(witness.map(|file| (dir, file)));
+            config.files_max -= 1;
+        }
+        let stop_flushes = StopFlushes::new(witnesses, setup.stop_syncfs_flushes_min);
+        let journal = setup.journal.and_then(|journal| {
+            let files_max = journal.files_max.min(config.files_max / 8);
+            (files_max >= 2).then_some(JournalConfig { files_max, ..journal })
+        });
+        let chunk_files_max = (config.files_max / 8).clamp(1, CHUNK_FILES_MAX);
+        config.files_max -= if setup.downloads.is_some() { chunk_files_max } else { 0 };
+        let waker = events.io().waker();
         Shard {
-            events,
             work: WorkBudget::new(QUOTA_NS),
             offload: Offload::default(),
-            drives: Drives::new(Vec::new()),
+            disk: Disk::new(&setup.drives, syncfs_file, stop_flushes),
             metrics: ShardMetrics::default(),
-            connections: Connections::new(listener, config.connections_max, config.frame_bytes_max),
-            partitions: Partitions::new(syncfs_file),
+            connections: Connections::new(setup.listeners, config.connections_max, limits, &waker),
+            partitions: Partitions::new(&limits, journal, setup.flushed_commit_dirs),
             guard: Guard::default(),
-            produce: Produce::new(config.frame_bytes_max as usize),
+            produce: Produce::new(limits.kafka_buffered_bytes_max),
             splitter: kafka::ProduceSplitter::default(),
-            fetches: Fetches::default(),
+            fetches: Fetches::new(setup.downloads, chunk_files_max),
             forwarder: Forwarder::default(),
             internal: InternalRequests::default(),
             markers: PendingMarkers::default(),
@@ -249,87 +324,14 @@ impl<I: Io> Shard<I> {
             pool,
             trim_at: Micros::NEVER,
             catalogue: Arc::default(),
-            inbox,
-            control,
-            mailbox_wait: MailboxWait::default(),
-            saturation: SaturationWatch::OFF,
+            inbox: setup.inbox,
+            control: setup.control,
+            mailbox_wait: MailboxWait::new(setup.wait_flag),
+            saturation: SaturationWatch::new(setup.spare_cores, events.now()),
             lifecycle: Lifecycle::Opening,
             serves_since: Micros::NEVER,
+            events,
         }
-    }
-
-    /// Bounds the memory outside the buffer pool, before the shard serves.
-    fn set_limits(&mut self, limits: ShardLimits) {
-        self.connections.set_limits(limits);
-        self.partitions.set_limits(&limits);
-        self.produce = Produce::new(limits.kafka_buffered_bytes_max);
-    }
-
-    /// Lets the shard sleep while a mailbox is full. `flag` is that of its own
-    /// [`mailbox::ShardBox`].
-    fn await_mailboxes_with(&mut self, flag: WaitFlag) {
-        self.mailbox_wait = MailboxWait::new(flag);
-    }
-
-    /// Has the shard log when it is saturated, if the machine has cores for more shards.
-    fn report_saturation(&mut self, spare_cores: usize) {
-        self.saturation = SaturationWatch::new(spare_cores, self.events.now());
-    }
-
-    /// Lets a shutdown replace `flushes_min` or more flushes in these data directories by a
-    /// syncfs(2). Call this before any partition is opened.
-    fn share_stop_flushes(&mut self, dirs: &[PathBuf], flushes_min: usize) {
-        // Each directory takes a descriptor from the share of the logs.
-        for dir in dirs.iter().take(self.config.files_max / FILES_PER_WITNESS) {
-            let path = dir.join(META);
-            match self.events.run_blocking(&self.pool, |b| b.open(&path, OpenHow::default())) {
-                Ok(witness) => self.partitions.share_stop_flushes(dir, witness, flushes_min),
-                Err(errno) => tracing::warn!("{}: {errno}", path.display()),
-            }
-            self.config.files_max -= 1;
-        }
-    }
-
-    /// Adds a listener for Kafka's clients, before the shard serves. It belongs to its engine.
-    pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
-        self.connections.listen_for_kafka(listener, cluster);
-    }
-
-    /// Turns on TLS or logins, before the shard serves.
-    pub fn secure(&mut self, security: &security::ShardSecurity) {
-        let waker = self.events.io().waker();
-        self.connections.secure(security, &waker);
-    }
-
-    /// Makes the journal the flush method under the policy `group`, before any partition is opened.
-    pub fn use_journal(&mut self, config: JournalConfig) {
-        // The journal's files take their descriptors from the share of the logs.
-        let files_max = config.files_max.min(self.config.files_max / 8);
-        if files_max >= 2 {
-            self.partitions.use_journal(JournalConfig { files_max, ..config });
-        }
-    }
-
-    /// Lets the shard read remote segments, before it serves.
-    pub fn use_downloads(&mut self, link: downloads::DownloadLink) {
-        // The cached chunks take their descriptors from the share of the logs.
-        let files_max = (self.config.files_max / 8).clamp(1, CHUNK_FILES_MAX);
-        self.config.files_max -= files_max;
-        self.fetches.use_downloads(link, files_max);
-    }
-
-    /// Runs `work` on an open log. A simulation takes the uploader's place with it.
-    pub fn simulate_on_log<R>(
-        &mut self,
-        handle: Handle,
-        work: impl FnOnce(&mut Partition) -> R,
-    ) -> Option<R> {
-        self.partitions.with(handle, |partition| work(partition.log_mut()))
-    }
-
-    /// Lets the start recover several partitions at once. Only for an engine on the real kernel.
-    fn recover_in_parallel(&mut self) {
-        self.partitions.recover_in_parallel(self.pool.bytes_max(), self.config.files_max);
     }
 
     /// Borrows all parts separately. The result is built in memory if any function that is not
@@ -339,7 +341,7 @@ impl<I: Io> Shard<I> {
             events: &mut self.events,
             work: &mut self.work,
             offload: &mut self.offload,
-            drives: &mut self.drives,
+            disk: &mut self.disk,
             metrics: &mut self.metrics,
             control: &mut self.control,
             config: &self.config,
@@ -365,14 +367,14 @@ impl<I: Io> Shard<I> {
         (refs, parts)
     }
 
-    /// The effective connection limit: the configured one, lowered to fit the engine and the
-    /// memory.
-    pub fn connections_max(&self) -> usize {
-        self.config.connections_max
-    }
-
     /// Returns true once the shard has stopped, and the control thread's mailbox has its report.
-    pub fn is_ended(&self) -> bool {
+    fn is_ended(&self) -> bool {
         matches!(self.lifecycle, Lifecycle::Ended) && self.control.has_room()
     }
+}
+
+/// Opens a file that is used only for syncfs(2).
+fn open_for_syncfs<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> Option<FileId> {
+    let opened = fs.open(path, OpenHow::default());
+    opened.inspect_err(|errno| tracing::warn!("{}: {errno}", path.display())).ok()
 }

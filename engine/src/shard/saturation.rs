@@ -16,7 +16,7 @@ pub(super) struct SaturationWatch {
 }
 
 impl SaturationWatch {
-    pub const OFF: SaturationWatch =
+    const OFF: SaturationWatch =
         SaturationWatch { spare_cores: 0, since: Micros(0), idle_us: 0, until: Micros::NEVER };
 
     pub fn new(spare_cores: usize, now: Micros) -> SaturationWatch {

@@ -10,9 +10,11 @@ use std::sync::mpsc::SyncSender;
 use super::brokers::cluster::Cluster;
 use super::counters::Counters;
 use super::mailbox::{ControlBox, ShardBox, ToDispatcher};
-use super::thread::{STOP_SYNCFS_FLUSHES_MIN, ShardSetup};
 use super::work::WorkBudget;
-use super::{FetchConfig, Hello, Shard, ShardConfig, ShardLimits};
+use super::{
+    FetchConfig, Hello, STOP_SYNCFS_FLUSHES_MIN, Shard, ShardConfig, ShardLimits, ShardListeners,
+    ShardSetup,
+};
 use crate::format::validate::Depth;
 use crate::io::buffers::Pool;
 use crate::io::sim::{SimIo, World};
@@ -72,9 +74,7 @@ impl ShardBuilder {
             limits: ShardLimits::unbounded(config.frame_bytes_max),
             config,
             pool: Pool::new(64 << 20),
-            listener,
-            kafka: Vec::new(),
-            security: None,
+            listeners: ShardListeners { native: listener, kafka: Vec::new(), security: None },
             inbox,
             wait_flag: mailbox.wait_flag(),
             control: ControlBox::new(control),
@@ -99,12 +99,12 @@ impl ShardBuilder {
         let (listener, at) = listen(&mut self.io);
         let (id, host, ports) = ("test".into(), at.ip().to_string(), vec![at.port(); shards]);
         let cluster = Cluster { id, first_node: 1, host, ports, creates_topics: false };
-        self.setup.kafka.push((listener, cluster));
+        self.setup.listeners.kafka.push((listener, cluster));
         at
     }
 
     pub fn build(self) -> SimulatedShard {
-        SimulatedShard { shard: self.setup.build(self.io), mailbox: self.mailbox }
+        SimulatedShard { shard: Shard::new(self.io, self.setup), mailbox: self.mailbox }
     }
 }
 
@@ -142,12 +142,12 @@ impl SimulatedShard {
         handle: Handle,
         work: impl FnOnce(&mut Partition) -> R,
     ) -> Option<R> {
-        self.shard.simulate_on_log(handle, work)
+        self.shard.partitions.with(handle, |partition| work(partition.log_mut()))
     }
 
     /// Lets this many concurrent flushes share a syncfs(2), so that a simulation needs few logs.
     pub fn lower_syncfs_min(&mut self, flushes: usize) {
-        self.shard.partitions.lower_syncfs_min(flushes);
+        self.shard.disk.lower_syncfs_min(flushes);
     }
 
     /// Sets the quota of an iteration, before the shard serves. A tiny one suspends nearly all
@@ -156,14 +156,10 @@ impl SimulatedShard {
         self.shard.work = WorkBudget::new(quota);
     }
 
-    /// Lets appends count as bulk from this size on, so that a simulation needs no large ones.
-    pub fn lower_small_burst(&mut self, bytes: u64) {
-        self.shard.drives.lower_small_burst(bytes);
-    }
-
-    /// Lets appends be prepared ahead of their turn, and be written back, from this size on.
-    pub fn lower_large_bytes(&mut self, bytes: u64) {
-        self.shard.drives.lower_large_bytes(bytes);
+    /// Spares a simulation large appends. They count as bulk from `burst` bytes on, and from `large`
+    /// on they are prepared ahead of their turn, and written back.
+    pub fn lower_bulk_bytes(&mut self, burst: u64, large: u64) {
+        self.shard.disk.lower_bulk_bytes(burst, large);
     }
 
     /// The estimated CPU time of the last iteration.

@@ -23,7 +23,8 @@ impl<I: Io> Shard<I> {
         self.lifecycle = Lifecycle::Stopping { deadline, is_late: false };
         self.connections.stop();
         self.fetches.cancel_waiting();
-        self.partitions.stop(self.config.files_max, now);
+        let (refs, _) = &mut self.split();
+        refs.partitions.stop(&mut refs.cx);
     }
 
     /// A shard that has ended only retries its report. The receiver may be blocked on the shard's

@@ -155,7 +155,7 @@ impl SimShard {
         builder.setup.limits.index_bytes_max = setup.index_bytes_max;
         builder.setup.limits.decoded_bytes_max = setup.decoded_bytes_max;
         builder.setup.downloads = setup.downloads.clone();
-        builder.setup.security = setup.security.clone();
+        builder.setup.listeners.security = setup.security.clone();
         let budget = DriveBudget::new(QUANTUM_BYTES);
         builder.setup.drives = vec![DriveSetup { dirs: Vec::new(), budget: Arc::clone(&budget) }];
         if setup.shares_stop_flushes {

@@ -150,7 +150,7 @@ fn a_response_that_has_begun_outlives_a_stop_and_its_topic() {
 /// not acked, both after 150 ms. Each of those adds 1 ms to a flush.
 fn flood(has_small_appends: bool) -> (u64, u64) {
     let mut server = SimShard::create(SEED, &Setup { partitions: 9, ..Setup::default() });
-    server.shard.lower_small_burst(1_000);
+    server.shard.lower_bulk_bytes(1_000, 512 << 10);
     let (handles, began, large) =
         (server.handles.clone(), server.world.now(), batch(&[&[1; 130 << 10]]));
     let mut clients: Vec<_> = handles.iter().map(|_| (server.connect(), true)).collect();

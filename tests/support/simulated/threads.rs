@@ -208,8 +208,7 @@ impl Threads {
             builder.setup.drives = drives.clone();
             let shard = thread.shard.insert(builder.build());
             if let Some(bytes) = options.limits.small_burst_bytes {
-                shard.lower_small_burst(bytes);
-                shard.lower_large_bytes(bytes);
+                shard.lower_bulk_bytes(bytes, bytes);
             }
             options.limits.work_quota_ns.into_iter().for_each(|ns| shard.set_work_quota_ns(ns));
             options.syncfs_min.into_iter().for_each(|flushes| shard.lower_syncfs_min(flushes));

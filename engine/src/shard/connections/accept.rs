@@ -1,21 +1,14 @@
 //! Accepts connections while the shard serves, and closes those beyond its limit.
 
-use std::sync::Arc;
-
 use super::Connections;
 use super::connection::Connection;
-use super::handshake::Handshakes;
 use super::kafka::KafkaProtocol;
-use super::login::PendingLogins;
 use super::protocol::Protocol;
 use super::transport::Transport;
-use crate::io::op::Waker;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
-use crate::shard::brokers::cluster::Cluster;
 use crate::shard::context::Context;
 use crate::shard::ids::ConnId;
 use crate::shard::label::{Label, Listener};
-use crate::shard::security::ShardSecurity;
 use crate::types::Micros;
 
 /// A connection that has sent nothing this long after its accept may be evicted.
@@ -27,15 +20,6 @@ const EVICT_EVERY: Micros = Micros(100_000);
 const ACCEPT_AGAIN_AFTER: Micros = Micros(100_000);
 
 impl Connections {
-    pub fn listen_for_kafka(&mut self, listener: FileId, cluster: Cluster) {
-        self.kafka.push((listener, Arc::new(cluster)));
-    }
-
-    pub fn secure(&mut self, security: &ShardSecurity, waker: &Waker) {
-        self.handshakes = Handshakes::new(security, waker);
-        self.logins = Some(Box::new(PendingLogins::new(security, waker)));
-    }
-
     /// Starts accepting, once the partitions are open.
     pub fn serve<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         if !std::mem::replace(&mut self.is_serving, true) {

@@ -17,7 +17,7 @@ use crate::io::buffers::{Pool, Slice};
 use crate::io::prefetch::{prefetch, prefetch_front};
 use crate::protocol::api::RequestHeader;
 use crate::shard::ShardLimits;
-use crate::shard::drives::AppendMeter;
+use crate::shard::disk::AppendMeter;
 use crate::shard::histograms::Stage;
 use crate::shard::ids::ConnId;
 use crate::shard::read_ahead::ReadAheadState;

@@ -44,10 +44,12 @@ use super::response::Response;
 use super::response::produce::{ProduceReply, SpareReplies};
 use super::{ShardLimits, refusals};
 use crate::access::Identity;
+use crate::io::op::Waker;
 use crate::io::prefetch::prefetch;
 use crate::io::{FileId, Io, Op};
 use crate::log::{AppendError, Waiter};
 use crate::protocol::api::RequestHeader;
+use crate::shard::security::ShardSecurity;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
 pub(super) use connection::AdmissionState;
@@ -116,20 +118,37 @@ pub(super) struct Connections {
     log_failed_accept: LogThrottle,
 }
 
+/// The listening sockets of a shard, which belong to its engine.
+pub struct ShardListeners {
+    pub native: FileId,
+    /// Each has the brokers as its clients see them.
+    pub kafka: Vec<(FileId, Cluster)>,
+    /// `None` without TLS and logins.
+    pub security: Option<ShardSecurity>,
+}
+
 impl Connections {
-    pub fn new(listener: FileId, slots_max: usize, frame_bytes_max: u32) -> Connections {
+    pub fn new(
+        listeners: ShardListeners,
+        slots_max: usize,
+        limits: ShardLimits,
+        waker: &Waker,
+    ) -> Connections {
+        let ShardListeners { native, kafka, security } = listeners;
+        let mut encoder = Encoder::default();
+        encoder.replies.set_bytes_max(limits.decoded_bytes_max / SPARE_REPLIES_PART);
         Connections {
             slots: Vec::new(),
             generations: Vec::new(),
             free: Vec::new(),
             slots_max,
-            limits: ShardLimits::unbounded(frame_bytes_max),
+            limits,
             decoded: DecodedBytes::default(),
             ready_bytes: 0,
-            listener,
-            kafka: Vec::new(),
-            handshakes: None,
-            logins: None,
+            listener: native,
+            kafka: kafka.into_iter().map(|(file, cluster)| (file, Arc::new(cluster))).collect(),
+            handshakes: security.as_ref().and_then(|it| Handshakes::new(it, waker)),
+            logins: security.map(|it| Box::new(PendingLogins::new(&it, waker))),
             is_serving: false,
             to_read: VecDeque::new(),
             blocked: Vec::new(),
@@ -137,7 +156,7 @@ impl Connections {
             past_bound: None,
             to_send: VecDeque::new(),
             withholds_responses: false,
-            encoder: Encoder::default(),
+            encoder,
             abandoned: Vec::new(),
             shortage: Shortage::default(),
             next_eviction: Micros(0),
@@ -145,11 +164,6 @@ impl Connections {
             log_too_many: LogThrottle::default(),
             log_failed_accept: LogThrottle::default(),
         }
-    }
-
-    pub fn set_limits(&mut self, limits: ShardLimits) {
-        self.encoder.replies.set_bytes_max(limits.decoded_bytes_max / SPARE_REPLIES_PART);
-        self.limits = limits;
     }
 
     pub fn limits(&self) -> &ShardLimits {

@@ -35,7 +35,7 @@ pub(super) fn refill<I: Io>(
             let window = window.get_or_insert_with(|| cx.pool.window_past_bound(wanted));
             if !copy_cached(cx, range, range.len.min(wanted as u32), window) {
                 if at == 0 {
-                    cx.drives.queue_read(range.drive.into(), conn, read(cx, range));
+                    cx.disk.queue_streamed_read(range.drive.into(), conn, read(cx, range));
                 }
                 return at > 0;
             }

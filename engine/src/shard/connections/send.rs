@@ -99,7 +99,7 @@ impl Connections {
         (file, pos, max): (FileId, u64, u32),
         read: Result<Window, Errno>,
     ) -> Option<TruncatedSend> {
-        cx.drives.end_read(id);
+        cx.disk.end_streamed_read(id);
         let connection = find(&mut self.slots, id)?;
         connection.transport_mut().end_operation();
         match read.map(|bytes| connection.transport_mut().finish_read(bytes, cx.events.now())) {

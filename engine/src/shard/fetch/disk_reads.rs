@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use super::read_budget::{ReadBudget, ReadSize};
 use crate::io::buffers::{DIRECT_BLOCK, DIRECT_CHUNK_BYTES, HUGE_PAGE_BYTES};
 use crate::io::buffers::{Pool, SharedSlice, Window, blocks_around};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::log::SharedFile;
 use crate::shard::context::Context;
+use crate::shard::disk::ReadSize;
 use crate::shard::label::Label;
 
 /// The largest single read into a response, so that fetches share the budget fairly.
@@ -114,7 +114,6 @@ enum Queued {
 
 #[derive(Debug, Default)]
 struct DriveQueue {
-    budget: ReadBudget,
     /// The reads that fetches wait for. Each connection has one fetch at a time.
     awaited: VecDeque<Queued>,
     ahead: VecDeque<Rc<Load>>,
@@ -145,23 +144,15 @@ impl DiskReads {
         fetch: u32,
         bytes: u32,
     ) -> bool {
+        let size = ReadSize { bytes, cost: bytes };
+        let fits = cx.disk.admit_read(drive, size, cx.events.now(), cx.metrics);
         let queue = self.queue(drive);
-        let fits = queue.budget.fits(cx, drive, ReadSize { bytes, cost: bytes });
         if fits {
-            queue.budget.take(bytes);
+            cx.disk.cold_reads(drive).take(bytes);
         } else {
             queue.awaited.push_back(Queued::Fetch(fetch, bytes));
         }
         fits
-    }
-
-    pub fn release(&mut self, drive: usize, bytes: u32) {
-        self.drives[drive].budget.release(bytes);
-    }
-
-    #[inline]
-    pub fn awaits_permit(&self) -> bool {
-        self.drives.iter().any(|queue| queue.budget.awaits_permit())
     }
 
     #[inline]
@@ -265,7 +256,7 @@ impl DiskReads {
             return;
         }
         self.ahead_bytes -= u64::from(len_of(&load.range));
-        let DriveQueue { awaited, ahead, .. } = &mut self.drives[load.drive];
+        let DriveQueue { awaited, ahead } = &mut self.drives[load.drive];
         let queued = ahead.iter().position(|queued| Rc::ptr_eq(queued, load));
         awaited.extend(queued.and_then(|at| ahead.remove(at)).map(Queued::Load));
     }
@@ -277,7 +268,7 @@ impl DiskReads {
     }
 
     fn submit_to<I: Io>(&mut self, cx: &mut Context<'_, I>, drive: usize) -> Option<u32> {
-        let DriveQueue { budget, awaited, ahead } = &mut self.drives[drive];
+        let DriveQueue { awaited, ahead } = &mut self.drives[drive];
         loop {
             let size = match (awaited.front(), ahead.front()) {
                 (Some(&Queued::Fetch(_, bytes)), _) => ReadSize { bytes, cost: bytes },
@@ -285,11 +276,11 @@ impl DiskReads {
                     ReadSize { bytes: len_of(&load.range), cost: load.cost() }
                 }
                 (None, None) => {
-                    budget.leave_queue();
+                    cx.disk.cold_reads(drive).leave_queue();
                     return None;
                 }
             };
-            if !budget.fits(cx, drive, size) {
+            if !cx.disk.admit_read(drive, size, cx.events.now(), cx.metrics) {
                 return None;
             }
             let load = match awaited.pop_front() {
@@ -297,7 +288,7 @@ impl DiskReads {
                 Some(Queued::Load(load)) => load,
                 None => ahead.pop_front()?,
             };
-            budget.take(size.cost);
+            cx.disk.cold_reads(drive).take(size.cost);
             let number = self.in_flight.iter().position(Option::is_none).unwrap_or_else(|| {
                 self.in_flight.push(None);
                 self.in_flight.len() - 1
@@ -332,7 +323,7 @@ impl DiskReads {
             }
             (_, result) => Err(result.err()),
         };
-        self.release(load.drive, load.cost());
+        cx.disk.cold_reads(load.drive).release(load.cost());
         if !load.is_awaited.get() {
             self.ahead_bytes -= u64::from(len_of(&load.range));
         }

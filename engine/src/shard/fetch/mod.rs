@@ -10,7 +10,7 @@
 //! | `source.rs`     | chooses where the records come from, and loads cold ones   |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
-//! | `disk_reads.rs` | schedules those loads within `read_budget.rs`              |
+//! | `disk_reads.rs` | schedules those loads within the drive's budget           |
 //! | `kafka/`        | Kafka's envelope and fetch sessions                        |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
@@ -28,7 +28,6 @@ mod kafka;
 mod locate;
 mod lookup;
 mod part;
-mod read_budget;
 mod reply;
 mod request;
 mod send_path;
@@ -82,8 +81,10 @@ pub(super) struct Fetches {
 }
 
 impl Fetches {
-    pub fn use_downloads(&mut self, link: DownloadLink, files_max: usize) {
-        self.chunks = Some(Box::new(ChunkCache::new(link, files_max)));
+    /// With `downloads`, fetches read remote segments, and keep up to `chunk_files_max` open.
+    pub fn new(downloads: Option<DownloadLink>, chunk_files_max: usize) -> Fetches {
+        let chunks = downloads.map(|link| Box::new(ChunkCache::new(link, chunk_files_max)));
+        Fetches { chunks, ..Fetches::default() }
     }
 
     pub fn reads_remote(&self) -> bool {
@@ -229,7 +230,7 @@ impl Fetches {
         done: Completion,
     ) {
         if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
-            self.disk_reads.release(drive, *max);
+            refs.cx.disk.cold_reads(drive).release(*max);
             self.submit_disk_reads(refs);
         }
         self.done(refs, id, done);
@@ -253,12 +254,6 @@ impl Fetches {
     #[inline]
     pub fn has_loads(&self) -> bool {
         self.disk_reads.has_loads()
-    }
-
-    /// Returns true if a cold read waits for its drive's budget, and has to ask again soon.
-    #[inline]
-    pub fn awaits_drive(&self) -> bool {
-        self.disk_reads.awaits_permit()
     }
 
     /// Submits the queued loads and resumes the queued fetches that fit the cold-read budget.

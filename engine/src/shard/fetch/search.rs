@@ -142,7 +142,7 @@ impl Search {
     ) -> bool {
         let conn = self.request.conn;
         permits.running_max = (cx.pool.bytes_max() / POOL_BYTES_PER_LOOKUP).max(1);
-        if cx.drives.has_small_appends(cx.events.now()) {
+        if cx.disk.is_any_budgeted(cx.events.now()) {
             permits.running_max = permits.running_max.min(LOOKUPS_BESIDE_APPENDS);
         }
         if self.needs_permit() {

@@ -2,18 +2,12 @@
 //!
 //! A log closes over several iterations: it flushes, writes its indexes and closes its files.
 
-use std::path::Path;
 use std::sync::Arc;
 
-use super::flush_queue::Client;
-use super::held_transfers::HeldOp;
-use super::stop_flushes::Released;
 use super::watchers::Watchers;
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
-use crate::io::{Errno, FileId, Io, Outcome};
-use crate::policy::route::Route;
+use crate::io::{Errno, Io, Outcome};
 use crate::shard::context::Context;
-use crate::shard::label::Label;
 use crate::shard::mailbox::{Closed, ToControl};
 use crate::types::{Handle, Micros};
 
@@ -79,74 +73,51 @@ impl Partitions {
     }
 
     /// Begins to close every partition: each flushes and trims its log.
-    pub fn stop(&mut self, files_max: usize, now: Micros) {
+    pub fn stop<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         self.journals.stop();
-        self.stop_flushes.begin(self.count());
+        cx.disk.begin_stop(self.count());
         (self.stopping.has_begun, self.stopping.left) = (true, self.slots_in_use());
         for slot in self.slots_in_use() {
             self.schedule(slot);
         }
-        self.close_more(files_max, now);
+        self.close_more(cx);
     }
 
-    /// `witness` is a file in the data directory `dir`: see `stop_flushes`.
-    pub fn share_stop_flushes(&mut self, dir: &Path, witness: FileId, flushes_min: usize) {
-        self.stop_flushes.add_witness(dir, witness, flushes_min);
-    }
-
-    pub(super) fn submit_stop_flushes<I: Io>(&mut self, cx: &mut Context<'_, I>) {
+    #[inline]
+    pub(super) fn submit_stop_flushes<I: Io>(&self, cx: &mut Context<'_, I>) {
         let is_working =
             |slot: &u32| self.slots[*slot as usize].iter().any(OpenPartition::is_working);
         let working = self.stopping.closing.iter().copied().filter(is_working);
-        let released = self.stop_flushes.submit(cx.events, working);
-        self.release_stop_flushes(cx, released);
+        cx.disk.submit_stop_flushes(cx.events, working, |slot| self.drive_in(slot));
     }
 
     /// Handles the completion of a shutdown's syncfs(2).
-    pub fn stop_synced<I: Io>(&mut self, cx: &mut Context<'_, I>, error: Option<Errno>) {
-        let released = self.stop_flushes.synced(error);
-        self.release_stop_flushes(cx, released);
-    }
-
-    fn release_stop_flushes<I: Io>(&mut self, cx: &mut Context<'_, I>, released: Option<Released>) {
-        match released {
-            Some(Released::Durable(flushes)) => {
-                cx.metrics.count(|sum| sum.flushes_together += flushes.len() as u64);
-                for HeldOp { slot, local, op } in flushes {
-                    self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
-                }
-            }
-            Some(Released::Separate(flushes)) => {
-                for HeldOp { slot, local, op } in flushes {
-                    let label = Label::Log { slot, local };
-                    let drive = self.drive_in(slot);
-                    self.flushes[drive]
-                        .submit(cx.events, op, label, || Client::of(None, Route::InPlace));
-                }
-            }
-            None => {}
+    pub fn on_stop_syncfs<I: Io>(&mut self, cx: &mut Context<'_, I>, error: Option<Errno>) {
+        for flush in cx.disk.on_stop_syncfs(cx.events, error, |slot| self.drive_in(slot)) {
+            cx.metrics.count(|sum| sum.flushes_together += 1);
+            self.deliver(flush, Ok(Outcome::Nothing), cx.events.now());
         }
     }
 
     /// Closes a new partition if the shutdown has overtaken the creation of its topic.
-    pub(super) fn close_if_stopping(&mut self, slot: u32, files_max: usize, now: Micros) {
+    pub(super) fn close_if_stopping<I: Io>(&mut self, cx: &Context<'_, I>, slot: u32) {
         if self.stopping.has_begun {
             self.stopping.left.push(slot);
-            self.close_more(files_max, now);
+            self.close_more(cx);
         }
     }
 
     /// Closes a few logs at a time, because closing opens files.
-    fn close_more(&mut self, files_max: usize, now: Micros) {
-        let at_once = if self.stop_flushes.is_on() { CLOSED_TOGETHER } else { CLOSED_AT_ONCE };
-        let at_once = at_once.min(files_max / 2).max(1);
+    fn close_more<I: Io>(&mut self, cx: &Context<'_, I>) {
+        let at_once = if cx.disk.shares_stop_flushes() { CLOSED_TOGETHER } else { CLOSED_AT_ONCE };
+        let at_once = at_once.min(cx.config.files_max / 2).max(1);
         while self.stopping.closing.len() < at_once
             && let Some(slot) = self.stopping.left.pop()
         {
             if !self.stopping.closing.contains(&slot)
                 && let Some(partition) = self.get(slot)
             {
-                partition.close(Closing::Stop, now);
+                partition.close(Closing::Stop, cx.events.now());
                 self.stopping.closing.push(slot);
                 self.schedule(slot);
             }
@@ -186,7 +157,7 @@ impl Partitions {
         if self.stopping.has_begun {
             self.stopping.closing.retain(|other| *other != slot);
             self.stopping.stalls = 0;
-            self.close_more(cx.config.files_max, cx.events.now());
+            self.close_more(cx);
         }
     }
 

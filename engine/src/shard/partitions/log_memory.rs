@@ -23,7 +23,7 @@ pub(super) const PRODUCER_SILENCE_MS: i64 = 10 * 60 * 1000;
 /// A search for silent producers visits all of them, so it is not made at every check.
 const SWEEP_INTERVAL: Micros = Micros(10_000_000);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct LogMemory {
     index_bytes_max: usize,
     producers_max: usize,
@@ -35,25 +35,9 @@ pub(super) struct LogMemory {
     sweep_at: Micros,
 }
 
-impl Default for LogMemory {
-    fn default() -> LogMemory {
-        LogMemory {
-            index_bytes_max: usize::MAX,
-            producers_max: usize::MAX,
-            is_full_of_producers: false,
-            has_been_full: false,
-            check_at: Micros::NEVER,
-            refresh: None,
-            sweep_at: Micros(0),
-        }
-    }
-}
-
 impl LogMemory {
-    pub fn set_limits(&mut self, limits: &ShardLimits) {
-        self.index_bytes_max = limits.index_bytes_max;
-        self.producers_max = limits.producers_max;
-        self.check_at = Micros(0);
+    pub fn new(&ShardLimits { index_bytes_max, producers_max, .. }: &ShardLimits) -> LogMemory {
+        LogMemory { index_bytes_max, producers_max, ..LogMemory::default() }
     }
 
     /// Refuses the batches of unknown producers, for a full producer table.

@@ -9,12 +9,8 @@ pub(crate) mod watchers;
 mod close;
 mod compact;
 mod early_batches;
-mod flush_queue;
-mod flushes;
 mod free_space;
-mod held_transfers;
 mod journal;
-mod lingering;
 mod log_memory;
 mod open;
 mod open_files;
@@ -24,7 +20,6 @@ mod plan;
 mod prefetch;
 mod reopen;
 mod scheduler;
-mod stop_flushes;
 mod totals;
 mod upload;
 
@@ -45,21 +40,16 @@ use crate::protocol::error::Detail;
 use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
 use early_batches::EarlyBatches;
-use flushes::Flushes;
 use free_space::FreeSpace;
-use held_transfers::HeldTransfers;
 use journal::Journals;
-use lingering::LingeringFiles;
 use log_memory::LogMemory;
 use open_files::OpenFiles;
 use parallel_recovery::ParallelRecovery;
 use scheduler::Scheduler;
-use stop_flushes::StopFlushes;
 use totals::Totals;
 use upload::Uploads;
 use watchers::{LogOffsets, Watch, Watcher, Watchers};
 
-pub use flushes::workers_for_drives;
 pub use journal::JournalConfig;
 pub(super) use open_partition::OpenPartition;
 pub(super) use totals::TotalsRefresh;
@@ -109,15 +99,10 @@ pub(super) struct Partitions {
     early_batches: EarlyBatches,
     /// New partitions that are open, and not in the shard's catalogue yet.
     unlisted: Vec<Handle>,
-    /// By drive. A shard with several uses no syncfs(2) for appends.
-    flushes: Vec<Flushes>,
-    held: HeldTransfers,
-    stop_flushes: StopFlushes,
     free_space: FreeSpace,
     journals: Journals,
     uploads: Uploads,
     open_files: OpenFiles,
-    lingering: LingeringFiles,
     totals: Totals,
     memory: LogMemory,
     /// Scratch space for the operations and acks of the log that is being planned.
@@ -133,16 +118,15 @@ pub(super) struct Partitions {
 }
 
 impl Partitions {
-    /// `syncfs_file` must be used only for syncfs(2). Without it, each log uses fdatasync(2).
-    pub fn new(syncfs_file: Option<FileId>) -> Partitions {
-        Partitions { flushes: vec![Flushes::new(syncfs_file)], ..Partitions::default() }
-    }
-
-    /// Gives each drive its own share of the kernel's workers, before any partition is opened.
-    pub fn set_drives(&mut self, count: usize) {
-        if count > 1 {
-            self.flushes = (0..count).map(|_| Flushes::for_one_of_several_drives()).collect();
-        }
+    /// With `journal`, that is the flush method under the policy `group`. In `flushed_commit_dirs`,
+    /// its commits are a write and an `fdatasync`.
+    pub fn new(
+        limits: &ShardLimits,
+        journal: Option<JournalConfig>,
+        flushed_commit_dirs: Vec<PathBuf>,
+    ) -> Partitions {
+        let journals = Journals::new(journal, flushed_commit_dirs);
+        Partitions { memory: LogMemory::new(limits), journals, ..Partitions::default() }
     }
 
     /// The drive of a partition. One that is gone has no more operations, so any drive will do.
@@ -152,11 +136,6 @@ impl Partitions {
 
     fn drive_in(&self, slot: u32) -> usize {
         self.slots[slot as usize].as_ref().map_or(0, OpenPartition::drive)
-    }
-
-    #[cfg(feature = "unstable-internals")]
-    pub fn lower_syncfs_min(&mut self, flushes: usize) {
-        self.flushes[0].lower_syncfs_min(flushes);
     }
 
     fn find(&self, handle: Handle) -> Option<u32> {
@@ -331,10 +310,6 @@ impl Partitions {
         self.open_files.total() + self.journals.open_files() > files_max
     }
 
-    pub fn set_limits(&mut self, limits: &ShardLimits) {
-        self.memory.set_limits(limits);
-    }
-
     /// Returns true once the producer table has been full. No marker may add to it from then on: a
     /// forgotten producer would come back without its sequence, and its next batch be refused.
     pub fn skips_needless_markers(&self) -> bool {
@@ -373,15 +348,6 @@ impl Partitions {
     /// Applies a topic's new settings.
     pub fn alter(&mut self, handle: Handle, settings: TopicSettings, now: Micros) {
         self.with(handle, |partition| partition.alter(settings, now));
-    }
-
-    /// Makes the journal the flush method of the partitions that are opened from now on.
-    pub fn use_journal(&mut self, config: JournalConfig) {
-        self.journals.enable(config);
-    }
-
-    pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {
-        self.journals.flush_commits_in(dirs);
     }
 
     /// Reports the checkpoint of a log start offset to its log; `None` if it failed.

@@ -73,8 +73,7 @@ impl Partitions {
                         "{} is a mount point, so shard {shard} flushes each log by itself",
                         spec.dir.display()
                     );
-                    self.flushes[0].forbid_syncfs();
-                    self.stop_flushes.forbid();
+                    cx.disk.forbid_syncfs();
                 }
                 let producer_id = log.greatest_producer_id();
                 let is_read_only = *log.state() == PartitionState::ReadOnly;
@@ -84,13 +83,13 @@ impl Partitions {
                 log.set_space_low(self.free_space.is_low(dir));
                 let link = self.journals.link(cx, &spec, dir);
                 let reopen = Reopen::new(now, usable);
-                let drive = cx.drives.find(&spec.dir);
+                let drive = cx.disk.find(&spec.dir);
                 let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at, drive);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 let slot = self.add(partition);
                 self.free_space.place(slot, dir);
-                self.close_if_stopping(slot, cx.config.files_max, now);
+                self.close_if_stopping(cx, slot);
                 self.schedule(slot);
                 Ok(producer_id)
             }

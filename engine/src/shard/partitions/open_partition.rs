@@ -16,6 +16,7 @@ use crate::log::{
 };
 use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
 use crate::shard::context::Context;
+use crate::shard::disk::OpOwner;
 use crate::shard::mailbox::{PartitionSpec, ToControl, TopicSettings};
 use crate::types::{Handle, Micros, Offset};
 
@@ -184,6 +185,11 @@ impl OpenPartition {
     #[inline]
     pub fn drive(&self) -> usize {
         self.drive
+    }
+
+    #[inline]
+    pub(super) fn as_op_owner(&self) -> OpOwner<'_> {
+        OpOwner { drive: self.drive, handle: self.handle, dir: &self.spec.dir, log: &self.log }
     }
 
     /// Notes a write, and returns true if the page in which it begins may have left the page cache.

@@ -3,15 +3,13 @@
 
 use super::Closing;
 use super::free_space::SpaceChange;
-use super::held_transfers::HeldOp;
 use super::prefetch::prefetch_next;
-use super::stop_flushes;
 use super::{LogEvents, OpenPartition, Partitions};
 use crate::io::drive_budget::QUANTUM_BYTES;
 use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{LocalTag, PartitionState};
 use crate::shard::context::Context;
-use crate::shard::label::Label;
+use crate::shard::disk::{LogOp, is_flush};
 use crate::shard::mailbox::ToControl;
 use crate::shard::work::{WorkBudget, cost};
 use crate::types::Micros;
@@ -23,32 +21,37 @@ const FILE_VISITS_MAX: usize = 1024;
 
 impl Partitions {
     /// Handles the completion of a log's operation.
-    pub fn done(&mut self, slot: u32, local: LocalTag, done: Completion, now: Micros) {
-        let drive = self.drive_in(slot);
-        self.flushes[drive].count_ended(&done.op, now);
-        self.deliver(slot, local, done.op, done.result, now);
+    pub fn on_log_done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        slot: u32,
+        local: LocalTag,
+        done: Completion,
+    ) {
+        let now = cx.events.now();
+        cx.disk.on_done(self.drive_in(slot), &done.op, now);
+        self.deliver(LogOp { slot, local, op: done.op }, done.result, now);
     }
 
     /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
-    pub fn synced<I: Io>(&mut self, cx: &mut Context<'_, I>, result: Result<Outcome, Errno>) {
-        let mut flushed = self.flushes[0].synced(cx.events, result);
-        for (op, label) in flushed.drain(..) {
-            let Label::Log { slot, local } = label else {
-                unreachable!("only logs ask for flushes")
-            };
-            self.deliver(slot, local, op, Ok(Outcome::Nothing), cx.events.now());
-        }
-        self.flushes[0].reuse(flushed);
+    pub fn on_syncfs<I: Io>(&mut self, cx: &mut Context<'_, I>, error: Option<Errno>) {
+        let now = cx.events.now();
+        cx.disk.on_syncfs(cx.events, error, |flush| self.deliver(flush, Ok(Outcome::Nothing), now));
     }
 
     /// Handles the completion of a journal commit.
-    pub fn committed<I: Io>(&mut self, cx: &mut Context<'_, I>, journal: u16, done: Completion) {
+    pub fn on_commit_done<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        journal: u16,
+        done: Completion,
+    ) {
         self.journals.committed(cx, &mut self.slots, journal, done);
         self.schedule_journaled();
     }
 
     /// Handles the completion of an operation on a journal's files.
-    pub fn journal_file_done<I: Io>(
+    pub fn on_journal_file_done<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         journal: u16,
@@ -66,9 +69,7 @@ impl Partitions {
 
     pub(super) fn deliver(
         &mut self,
-        slot: u32,
-        local: LocalTag,
-        op: Op,
+        LogOp { slot, local, op }: LogOp,
         result: Result<Outcome, Errno>,
         now: Micros,
     ) {
@@ -89,8 +90,6 @@ impl Partitions {
         self.scheduler
             .next_deadline()
             .min(self.journals.next_deadline())
-            .min(self.held.next_deadline())
-            .min(self.lingering.next_deadline())
             .min(self.memory.next_deadline())
     }
 
@@ -121,7 +120,9 @@ impl Partitions {
         );
         let lacks_descriptors = self.has_too_many_files(cx.config.files_max);
         self.free_space.check_if_due(cx.events.io(), now, self.scheduler.scheduled() > 0);
-        self.held.submit_due(cx, &mut self.flushes, &self.slots);
+        cx.disk.submit_held(cx.events, |slot| {
+            self.slots[slot as usize].as_ref().expect("its operation keeps it open").as_op_owner()
+        });
         // Those that are scheduled meanwhile wait for the next iteration, which does not sleep.
         for _ in 0..self.scheduler.scheduled() {
             let Some(slot) = self.scheduler.pop_scheduled() else { break };
@@ -133,11 +134,8 @@ impl Partitions {
         }
         self.journals.plan(cx, &mut self.slots, &self.free_space, lacks_descriptors);
         self.schedule_journaled();
-        if self.stop_flushes.has_held() {
-            self.submit_stop_flushes(cx);
-        }
-        self.lingering.close_unread(cx.events);
-        self.flushes.iter_mut().for_each(|it| it.submit_queued(cx.events, cx.metrics));
+        self.submit_stop_flushes(cx);
+        cx.disk.submit_queued(cx.events, cx.metrics);
     }
 
     fn plan_one<I: Io>(
@@ -189,7 +187,7 @@ impl Partitions {
             return;
         };
         if matches!(partition.closing(), Closing::Deleted | Closing::Stop) {
-            self.lingering.keep(self.ops.take_still_read(), cx.events.now());
+            cx.disk.keep_open(self.ops.take_still_read(), cx.events.now());
         }
         let (now, mut needless) = (cx.events.now(), Vec::new());
         for (local, mut op) in self.ops.drain() {
@@ -197,21 +195,16 @@ impl Partitions {
             if let Op::Allocate { len, .. } = op {
                 self.free_space.take(slot, len, now);
             }
+            let op = LogOp { slot, local, op };
             // The topic's deletion is durable, so no start will read these files.
-            if partition.closing() == Closing::Deleted && stop_flushes::is_flush(&op)
-                || self.lingering.postpones(&op)
-            {
-                needless.push((local, op));
-                continue;
+            if partition.closing() == Closing::Deleted && is_flush(&op.op) {
+                needless.push(op);
+            } else if let Some(op) = cx.disk.submit(cx.events, partition.as_op_owner(), op) {
+                needless.push(op);
             }
-            if let Some(witness) = self.stop_flushes.witness_for(&op, &partition.spec().dir) {
-                self.stop_flushes.hold(HeldOp { slot, local, op }, witness, now);
-                continue;
-            }
-            self.held.submit_or_hold(cx, &mut self.flushes, partition, HeldOp { slot, local, op });
         }
-        for (local, op) in needless {
-            self.deliver(slot, local, op, Ok(Outcome::Nothing), now);
+        for op in needless {
+            self.deliver(op, Ok(Outcome::Nothing), now);
         }
     }
 
@@ -281,7 +274,7 @@ fn move_to_worker_if_slow<I: Io>(
         partition.writes_after_pause(now) && *pos > 0 && !cx.events.is_resident(*file, *pos - 1, 1);
     // Allocating the pages of a bulk write can take milliseconds.
     let is_bulk = bufs.len() as u64 >= QUANTUM_BYTES && !partition.log().config().direct;
-    if is_cold || is_bulk && cx.drives.budget(partition.drive()).applies(now) {
+    if is_cold || is_bulk && cx.disk.is_budgeted(partition.drive(), now) {
         *how = WriteHow::Ahead;
     }
 }

@@ -3,7 +3,7 @@
 use crate::io::Io;
 use crate::shard::connections::AdmissionState;
 use crate::shard::context::Context;
-use crate::shard::drives::{StagedEnd, flushes_at_once};
+use crate::shard::disk::{StagedEnd, flushes_at_once};
 use crate::shard::partitions::OpenPartition;
 use crate::shard::work::{Continuation, cost};
 use crate::types::Handle;
@@ -39,11 +39,16 @@ impl Appender<'_> {
         }
         let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
         let is_admitted = if flushes_at_once(partition.log().config().flush) {
-            cx.drives.admit(drive, meter, partition.handle(), bytes, now)
+            cx.disk.appends(drive).admit(meter, partition.handle(), bytes, now)
         } else {
             let dirty_bytes = || partition.dirty_bytes() + bytes as u64;
             !is_paced(cx, partition)
-                || cx.drives.admit_write_back(drive, meter, partition.handle(), dirty_bytes(), now)
+                || cx.disk.appends(drive).admit_write_back(
+                    meter,
+                    partition.handle(),
+                    dirty_bytes(),
+                    now,
+                )
         };
         if !is_admitted {
             cx.metrics.count(|sum| sum.drive_budget_waits += 1);
@@ -68,16 +73,16 @@ impl Appender<'_> {
         let end = StagedEnd { handle, offset: partition.log().staged_end() };
         // Shorter iterations cost throughput, so this counts only where a small append gains.
         if cx.work.has_exceeded_turn()
-            && cx.drives.budget(drive).applies(now)
+            && cx.disk.is_budgeted(drive, now)
             && self.state.last_partition.replace(handle) != Some(handle)
         {
             cx.work.charge(cost::COLD_PARTITION);
         }
         if flushes_at_once(partition.log().config().flush) {
-            cx.drives.staged(drive, meter, end, bytes, now);
+            cx.disk.appends(drive).charge(meter, end, bytes, now);
         } else if is_paced(cx, partition) {
             partition.count_dirty(bytes);
-            if cx.drives.begin_write_back(drive, meter, end, now) {
+            if cx.disk.appends(drive).begin_write_back(meter, end, now) {
                 cx.metrics.count(|sum| sum.paced_write_backs += 1);
                 partition.write_back();
             }
@@ -89,6 +94,6 @@ impl Appender<'_> {
 /// permit would keep the drive idle.
 #[inline]
 fn is_paced<I: Io>(cx: &Context<'_, I>, partition: &OpenPartition) -> bool {
-    cx.drives.budget(partition.drive()).applies(cx.events.now())
+    cx.disk.is_budgeted(partition.drive(), cx.events.now())
         && !partition.log().policy().promises_durable()
 }

@@ -139,12 +139,8 @@ pub(super) struct Journals {
 }
 
 impl Journals {
-    pub fn enable(&mut self, config: JournalConfig) {
-        self.config = Some(config);
-    }
-
-    pub fn flush_commits_in(&mut self, dirs: Vec<PathBuf>) {
-        self.flushed_commit_dirs = dirs;
+    pub fn new(config: Option<JournalConfig>, flushed_commit_dirs: Vec<PathBuf>) -> Journals {
+        Journals { config, flushed_commit_dirs, ..Journals::default() }
     }
 
     /// Connects a partition to the journal of its data directory.

@@ -9,7 +9,7 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use super::held_transfers::HeldOp;
+use super::flush_queue::LogOp;
 use crate::io::{Errno, FileId, Io, Op};
 use crate::shard::event_loop::EventLoop;
 use crate::shard::label::Label;
@@ -18,36 +18,37 @@ use crate::types::Micros;
 /// Flushes wait at most this long for logs that are still working.
 const GATHER_MAX: Micros = Micros(200_000);
 
-pub(super) fn is_flush(op: &Op) -> bool {
+pub(in crate::shard) fn is_flush(op: &Op) -> bool {
     matches!(op, Op::Fdatasync { .. } | Op::SyncDir { .. })
 }
 
 #[derive(Default)]
-pub(super) struct StopFlushes {
+pub(in crate::shard) struct StopFlushes {
     witnesses: Vec<(PathBuf, FileId)>,
     flushes_min: usize,
     is_on: bool,
     /// The flushes for the next round, with their slots, their witnesses and the time of the first.
-    held: Vec<HeldOp>,
+    held: Vec<LogOp>,
     slots: HashSet<u32>,
     wanted: Vec<FileId>,
     since: Micros,
     /// The flushes of the running round, and the number of its calls that have not completed.
-    covered: Vec<HeldOp>,
+    covered: Vec<LogOp>,
     calls_left: usize,
 }
 
 /// Flushes that are no longer held: either a `syncfs` has completed them, or they must still run.
-pub(super) enum Released {
-    Durable(Vec<HeldOp>),
+#[derive(Default)]
+pub(super) struct Released {
+    pub durable: Vec<LogOp>,
     /// Each must be submitted by itself.
-    Separate(Vec<HeldOp>),
+    pub separate: Vec<LogOp>,
 }
 
 impl StopFlushes {
-    pub fn add_witness(&mut self, dir: &Path, file: FileId, flushes_min: usize) {
-        self.witnesses.push((dir.to_path_buf(), file));
-        self.flushes_min = flushes_min;
+    /// A `syncfs` of the `witnesses` replaces `flushes_min` or more flushes in their directories.
+    pub fn new(witnesses: Vec<(PathBuf, FileId)>, flushes_min: usize) -> StopFlushes {
+        StopFlushes { witnesses, flushes_min, ..StopFlushes::default() }
     }
 
     /// No further flush is held, because a log is beyond the reach of the witnesses.
@@ -73,7 +74,7 @@ impl StopFlushes {
         self.witnesses.iter().find(|(own, _)| Some(&**own) == dir.parent()).map(|(_, file)| *file)
     }
 
-    pub fn hold(&mut self, flush: HeldOp, witness: FileId, now: Micros) {
+    pub fn hold(&mut self, flush: LogOp, witness: FileId, now: Micros) {
         if self.held.is_empty() {
             self.since = now;
         }
@@ -95,23 +96,23 @@ impl StopFlushes {
         &mut self,
         events: &mut EventLoop<I>,
         mut working: impl Iterator<Item = u32>,
-    ) -> Option<Released> {
+    ) -> Vec<LogOp> {
         let may_wait = self.is_on && events.now() < self.since.plus(GATHER_MAX);
         if self.calls_left > 0 || may_wait && working.any(|slot| !self.slots.contains(&slot)) {
-            return None;
+            return Vec::new();
         }
         let (flushes, wanted) = (std::mem::take(&mut self.held), std::mem::take(&mut self.wanted));
         self.slots.clear();
         if !self.is_on || flushes.len() < self.flushes_min {
-            return Some(Released::Separate(flushes));
+            return flushes;
         }
         (self.covered, self.calls_left) = (flushes, wanted.len());
         wanted.into_iter().for_each(|file| events.submit(Op::SyncFs { file }, Label::StopSyncFs));
-        None
+        Vec::new()
     }
 
     /// Handles the completion of a `syncfs`. The last one of a round releases its flushes.
-    pub fn synced(&mut self, error: Option<Errno>) -> Option<Released> {
+    pub(super) fn synced(&mut self, error: Option<Errno>) -> Released {
         if let Some(errno) = error {
             tracing::warn!(
                 "syncfs failed: {errno}; the stop continues with one fdatasync per file"
@@ -119,7 +120,11 @@ impl StopFlushes {
             self.is_on = false;
         }
         self.calls_left -= 1;
-        let flushes = (self.calls_left == 0).then(|| std::mem::take(&mut self.covered))?;
-        Some(if self.is_on { Released::Durable(flushes) } else { Released::Separate(flushes) })
+        let mut released = Released::default();
+        if self.calls_left == 0 {
+            let flushes = if self.is_on { &mut released.durable } else { &mut released.separate };
+            *flushes = std::mem::take(&mut self.covered);
+        }
+        released
     }
 }

@@ -2,11 +2,12 @@
 //! bytes, and by the drive's budget while that applies.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use crate::io::Io;
-use crate::io::drive_budget::DrivePermit;
+use crate::io::drive_budget::{DriveBudget, DrivePermit};
 use crate::policy::admit;
-use crate::shard::context::Context;
+use crate::shard::metrics::ShardMetrics;
+use crate::types::Micros;
 
 /// This many bytes in flight saturate a fast drive.
 const BYTES_MAX: u64 = 8 << 20;
@@ -15,13 +16,13 @@ const PERMIT_BYTES_MIN: u32 = 32 << 10;
 
 /// The length of a read, and the greater share of [`BYTES_MAX`] that it may take.
 #[derive(Copy, Clone)]
-pub(super) struct ReadSize {
+pub(in crate::shard) struct ReadSize {
     pub bytes: u32,
     pub cost: u32,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct ReadBudget {
+pub(in crate::shard) struct ReadBudget {
     in_flight_bytes: u64,
     /// The place of the next read in the drive's queue.
     next: Option<DrivePermit>,
@@ -39,14 +40,19 @@ impl ReadBudget {
         self.next = None;
     }
 
-    pub fn fits<I: Io>(&mut self, cx: &mut Context<'_, I>, drive: usize, size: ReadSize) -> bool {
-        let (budget, now) = (cx.drives.budget(drive), cx.events.now());
+    pub(super) fn fits(
+        &mut self,
+        budget: &Arc<DriveBudget>,
+        size: ReadSize,
+        now: Micros,
+        metrics: &mut ShardMetrics,
+    ) -> bool {
         if !admit::fits(self.in_flight_bytes, size.cost.into(), BYTES_MAX) {
             self.leave_queue();
             return false;
         }
         let is_granted = budget.admit(&mut self.next, size.bytes.max(PERMIT_BYTES_MIN).into(), now);
-        cx.metrics.count(|sum| sum.drive_budget_waits += u64::from(!is_granted));
+        metrics.count(|sum| sum.drive_budget_waits += u64::from(!is_granted));
         is_granted
     }
 

@@ -5,9 +5,8 @@
 
 use std::sync::Arc;
 
-use super::StagedEnd;
 use crate::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
-use crate::types::{Handle, Micros};
+use crate::types::{Handle, Micros, Offset};
 
 const LARGE_BYTES_MIN: u64 = 512 << 10;
 const PREPARED_MAX: u64 = 3;
@@ -16,6 +15,13 @@ const PREPARED_MAX: u64 = 3;
 const HANDOVER_PAUSE: Micros = Micros(800);
 /// Further appends may use the rest of a permit for this long.
 const CREDIT_FOR: Micros = Micros(1_000);
+
+/// The end of a staged append.
+#[derive(Copy, Clone, Debug)]
+pub(in crate::shard) struct StagedEnd {
+    pub handle: Handle,
+    pub offset: Offset,
+}
 
 struct Grant {
     permit: DrivePermit,

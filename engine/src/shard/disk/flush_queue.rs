@@ -3,14 +3,27 @@
 
 use std::collections::VecDeque;
 
-use crate::io::Op;
-use crate::log::Waiter;
+use crate::io::{Io, Op};
+use crate::log::{LocalTag, Waiter};
 use crate::policy::route::Route;
+use crate::shard::event_loop::EventLoop;
 use crate::shard::ids::{RequestId, is_internal};
 use crate::shard::label::Label;
 
-/// An fdatasync, and the label of its log.
-pub(super) type QueuedFlush = (Op, Label);
+/// An operation that the log in `slot` has planned, and that is not submitted yet.
+#[derive(Debug)]
+pub(in crate::shard) struct LogOp {
+    pub slot: u32,
+    pub local: LocalTag,
+    pub op: Op,
+}
+
+impl LogOp {
+    #[inline]
+    pub(super) fn submit<I: Io>(self, events: &mut EventLoop<I>) {
+        events.submit(self.op, Label::Log { slot: self.slot, local: self.local });
+    }
+}
 
 /// The client that waits for a flush. The coordinators share one queue, and so do the flushes that
 /// nobody waits for. Each has a second queue, with an odd number, for the flushes that no `syncfs`
@@ -36,7 +49,7 @@ impl Client {
 #[derive(Debug, Default)]
 pub(super) struct FlushQueue {
     /// The flushes of each client, oldest first.
-    of_clients: Vec<VecDeque<QueuedFlush>>,
+    of_clients: Vec<VecDeque<LogOp>>,
     /// The clients with queued flushes, in round-robin order.
     rotation: VecDeque<usize>,
     shareable: usize,
@@ -57,7 +70,7 @@ impl FlushQueue {
         if client.shares_flushes() { &mut self.shareable } else { &mut self.unshareable }
     }
 
-    pub fn push(&mut self, client: Client, queued: QueuedFlush) {
+    pub fn push(&mut self, client: Client, queued: LogOp) {
         *self.count_for(client) += 1;
         let Client(client) = client;
         if self.of_clients.len() <= client {
@@ -70,12 +83,12 @@ impl FlushQueue {
         own.push_back(queued);
     }
 
-    pub fn pop(&mut self) -> Option<QueuedFlush> {
+    pub fn pop(&mut self) -> Option<LogOp> {
         self.pop_at(0)
     }
 
     /// Moves all flushes that a `syncfs` may replace to `out`.
-    pub fn take_shareable(&mut self, out: &mut Vec<QueuedFlush>) {
+    pub fn take_shareable(&mut self, out: &mut Vec<LogOp>) {
         self.rotation.retain(|&client| {
             let shares = Client(client).shares_flushes();
             if shares {
@@ -88,7 +101,7 @@ impl FlushQueue {
 
     /// The next flush that should not wait for a `syncfs`: it cannot share one, or its client has
     /// at most `few` queued. Without one of the first kind, the search ends after `few` clients.
-    pub fn pop_of_few(&mut self, few: usize) -> Option<QueuedFlush> {
+    pub fn pop_of_few(&mut self, few: usize) -> Option<LogOp> {
         let mut next =
             self.rotation.iter().take(if self.unshareable > 0 { usize::MAX } else { few });
         let at = next.position(|&client| {
@@ -97,7 +110,7 @@ impl FlushQueue {
         self.pop_at(at)
     }
 
-    fn pop_at(&mut self, at: usize) -> Option<QueuedFlush> {
+    fn pop_at(&mut self, at: usize) -> Option<LogOp> {
         let client = self.rotation.remove(at)?;
         let own = &mut self.of_clients[client];
         let queued = own.pop_front();
@@ -120,14 +133,17 @@ mod tests {
         for (client, flushes) in clients {
             for at in 0..*flushes {
                 let file = FileId { slot: *client as u32, generation: at };
-                queue.push(Client(2 * client), (Op::Fdatasync { file }, Label::Ignore));
+                queue.push(
+                    Client(2 * client),
+                    LogOp { slot: 0, local: LocalTag(0), op: Op::Fdatasync { file } },
+                );
             }
         }
         queue
     }
 
-    fn client_of(queued: Option<QueuedFlush>) -> Option<u32> {
-        match queued?.0 {
+    fn client_of(queued: Option<LogOp>) -> Option<u32> {
+        match queued?.op {
             Op::Fdatasync { file } => Some(file.slot),
             other => unreachable!("{other:?}"),
         }
@@ -157,7 +173,8 @@ mod tests {
         let mut queue = queue(&[1, 2, 3, 4, 5].map(|client| (client, 100)));
         for generation in 0..50 {
             let op = Op::Fdatasync { file: FileId { slot: 0, generation } };
-            queue.push(Client::of(None, Route::OwnFlush), (op, Label::Ignore));
+            queue
+                .push(Client::of(None, Route::OwnFlush), LogOp { slot: 0, local: LocalTag(0), op });
         }
         assert_eq!(std::iter::from_fn(|| queue.pop_of_few(4)).count(), 50);
     }

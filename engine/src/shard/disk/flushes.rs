@@ -24,8 +24,8 @@
 
 use std::collections::VecDeque;
 
-use super::flush_queue::{Client, FlushQueue, QueuedFlush};
-use crate::io::{Errno, FileId, Io, Op, Outcome};
+use super::flush_queue::{Client, FlushQueue, LogOp};
+use crate::io::{Errno, FileId, Io, Op};
 use crate::shard::event_loop::EventLoop;
 use crate::shard::label::Label;
 use crate::shard::metrics::ShardMetrics;
@@ -63,7 +63,7 @@ pub fn workers_for_drives(drives: usize) -> usize {
 #[derive(Debug, Default)]
 struct OtherOps {
     in_flight: usize,
-    queued: VecDeque<(Op, Label)>,
+    queued: VecDeque<LogOp>,
 }
 
 /// The method for the flushes that are queued now.
@@ -84,7 +84,7 @@ pub(super) struct Flushes {
     /// `None` if the drive has all workers to itself.
     others: Option<OtherOps>,
     /// The flushes that the syncfs in flight covers, and the time of its submission.
-    in_syncfs: Vec<QueuedFlush>,
+    in_syncfs: Vec<LogOp>,
     syncfs_since: Micros,
     suspects: Suspects,
     /// The number of fdatasync calls in flight.
@@ -225,22 +225,19 @@ impl Flushes {
     pub fn submit<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
-        op: Op,
-        label: Label,
+        op: LogOp,
         client: impl FnOnce() -> Client,
     ) {
-        match op {
-            Op::Fdatasync { file } if self.suspects.has(file) => {
-                self.submit_fdatasync(events, file, label);
-            }
-            Op::Fdatasync { .. } => self.queued.push(client(), (op, label)),
-            op => match &mut self.others {
+        match op.op {
+            Op::Fdatasync { file } if self.suspects.has(file) => self.submit_fdatasync(events, op),
+            Op::Fdatasync { .. } => self.queued.push(client(), op),
+            _ => match &mut self.others {
                 Some(others) if others.in_flight >= OTHER_OPS_MAX || !others.queued.is_empty() => {
-                    others.queued.push_back((op, label))
+                    others.queued.push_back(op)
                 }
                 others => {
                     others.iter_mut().for_each(|others| others.in_flight += 1);
-                    events.submit(op, label);
+                    op.submit(events);
                 }
             },
         }
@@ -257,10 +254,10 @@ impl Flushes {
     /// Submits queued flushes, up to the limit in flight.
     pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
         while let Some(others) = self.others.as_mut().filter(|it| it.in_flight < OTHER_OPS_MAX)
-            && let Some((op, label)) = others.queued.pop_front()
+            && let Some(op) = others.queued.pop_front()
         {
             others.in_flight += 1;
-            events.submit(op, label);
+            op.submit(events);
         }
         if self.queued.is_empty() {
             return;
@@ -282,15 +279,16 @@ impl Flushes {
                 Method::Wait => self.queued.pop_of_few(BESIDE_SYNCFS),
                 _ => self.queued.pop(),
             };
-            let Some((op, label)) = next else { break };
-            self.submit_fdatasync(events, file_of(&op), label);
+            let Some(flush) = next else { break };
+            self.submit_fdatasync(events, flush);
         }
     }
 
-    fn submit_fdatasync<I: Io>(&mut self, events: &mut EventLoop<I>, file: FileId, label: Label) {
+    fn submit_fdatasync<I: Io>(&mut self, events: &mut EventLoop<I>, flush: LogOp) {
+        let Op::Fdatasync { file } = flush.op else { unreachable!("{flush:?} is no flush") };
         self.suspects.clear(file);
         self.in_flight += 1;
-        events.submit(Op::Fdatasync { file }, label);
+        flush.submit(events);
     }
 
     fn submit_syncfs<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
@@ -301,45 +299,27 @@ impl Flushes {
         events.submit(Op::SyncFs { file }, Label::SyncFs);
     }
 
-    /// Handles the completion of a syncfs. Returns the flushes that it has completed; pass the
-    /// vector to [`Flushes::reuse`] afterwards.
+    /// Handles the completion of a syncfs, and passes on the flushes that it has completed.
     pub fn synced<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
-        result: Result<Outcome, Errno>,
-    ) -> Vec<QueuedFlush> {
-        let now = events.now();
-        let mut covered = std::mem::take(&mut self.in_syncfs);
-        match result {
-            Ok(_) => {
-                self.compare_with_single_flushes(covered.len(), now);
-            }
-            Err(errno) => {
-                tracing::warn!("syncfs failed: {errno}; falling back to one fdatasync per log");
-                self.back_off(now);
-                self.suspects.syncfs_failed();
-                covered.extend(std::iter::from_fn(|| self.queued.pop()));
-                for (op, label) in covered.drain(..) {
-                    self.submit_fdatasync(events, file_of(&op), label);
-                }
-            }
+        error: Option<Errno>,
+        deliver: impl FnMut(LogOp),
+    ) {
+        if let Some(errno) = error {
+            tracing::warn!("syncfs failed: {errno}; falling back to one fdatasync per log");
+            self.back_off(events.now());
+            self.suspects.syncfs_failed();
+            let mut failed = std::mem::take(&mut self.in_syncfs);
+            failed.extend(std::iter::from_fn(|| self.queued.pop()));
+            failed.into_iter().for_each(|flush| self.submit_fdatasync(events, flush));
+        } else {
+            self.compare_with_single_flushes(self.in_syncfs.len(), events.now());
         }
         if !self.queued.is_empty() {
             events.stay_awake();
         }
-        covered
-    }
-
-    pub fn reuse(&mut self, flushed: Vec<QueuedFlush>) {
-        assert!(flushed.is_empty() && self.in_syncfs.is_empty(), "a flush would be lost");
-        self.in_syncfs = flushed;
-    }
-}
-
-fn file_of(op: &Op) -> FileId {
-    match op {
-        Op::Fdatasync { file } => *file,
-        other => unreachable!("{other:?} is no flush"),
+        self.in_syncfs.drain(..).for_each(deliver);
     }
 }
 

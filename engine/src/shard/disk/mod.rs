@@ -1,0 +1,344 @@
+//! The owner of each drive's queue. Whatever waits for its turn on a drive waits in here.
+//!
+//! ```text
+//! an append       AppendAdmission::admit, before it is staged
+//! a log's I/O     Disk::submit -> waits, or goes to the event loop -> Disk::on_done
+//! a cold read     Disk::admit_read -> its fetch submits it -> ReadBudget::release
+//! ```
+//!
+//! | File                | What waits there                                                  |
+//! |---------------------|-------------------------------------------------------------------|
+//! | `admission.rs`      | bulk appends, for a permit; `grants.rs` has those that got one    |
+//! | `mod.rs`            | the write and the flush of an append that was staged early        |
+//! | `flushes.rs`        | flushes, in `flush_queue.rs`, for a worker or a shared `syncfs`   |
+//! | `stop_flushes.rs`   | the flushes of a shutdown, for a shared `syncfs`                  |
+//! | `lingering.rs`      | the close of a file, until no response is sent from it            |
+//! | `read_budget.rs`    | cold reads, for a permit                                          |
+//! | `streamed_reads.rs` | the reads of responses that have begun, for a permit              |
+//!
+//! The journal's commits do not wait: it has few in flight, and submits them itself.
+
+mod admission;
+mod flush_queue;
+mod flushes;
+mod grants;
+mod lingering;
+mod read_budget;
+mod stop_flushes;
+mod streamed_reads;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::event_loop::EventLoop;
+use super::ids::ConnId;
+use super::metrics::ShardMetrics;
+use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL, QUANTUM_BYTES};
+use crate::io::{Errno, FileId, Io, Op, WriteHow};
+use crate::log::{Partition, SharedFile};
+use crate::policy::route::Route;
+use crate::types::{Handle, Micros};
+use admission::AppendAdmission;
+use flush_queue::Client;
+use flushes::Flushes;
+use lingering::LingeringFiles;
+use read_budget::ReadBudget;
+use stop_flushes::Released;
+use streamed_reads::StreamedReads;
+
+pub(super) use admission::{AppendMeter, flushes_at_once};
+pub(super) use flush_queue::LogOp;
+pub use flushes::workers_for_drives;
+pub(super) use grants::StagedEnd;
+pub(super) use read_budget::ReadSize;
+pub(super) use stop_flushes::{StopFlushes, is_flush};
+
+/// The data directories on one drive, and its budget.
+#[derive(Clone, Debug)]
+pub struct DriveSetup {
+    pub dirs: Vec<PathBuf>,
+    pub budget: Arc<DriveBudget>,
+}
+
+impl DriveSetup {
+    /// The budget of the drive that holds a partition's directory.
+    pub fn budget_of(drives: &[DriveSetup], dir: &Path) -> Option<Arc<DriveBudget>> {
+        drives.iter().find(|drive| drive.holds(dir)).map(|drive| Arc::clone(&drive.budget))
+    }
+
+    fn holds(&self, dir: &Path) -> bool {
+        self.dirs.iter().any(|data_dir| dir.parent() == Some(data_dir))
+    }
+}
+
+/// The log that has planned an operation.
+#[derive(Copy, Clone)]
+pub(super) struct OpOwner<'a> {
+    pub drive: usize,
+    pub handle: Handle,
+    pub dir: &'a Path,
+    pub log: &'a Partition,
+}
+
+/// A shard's queue for one drive.
+struct Drive {
+    setup: DriveSetup,
+    appends: AppendAdmission,
+    /// The operations that would take a prepared append to the drive before its turn: see `grants`.
+    /// To its log, such an operation is merely slow.
+    held: Vec<LogOp>,
+    held_at: Micros,
+    flushes: Flushes,
+    cold_reads: ReadBudget,
+    streamed_reads: StreamedReads,
+}
+
+impl Drive {
+    #[inline(always)]
+    fn submit_or_hold<I: Io>(&mut self, events: &mut EventLoop<I>, owner: OpOwner<'_>, op: LogOp) {
+        let OpOwner { handle, log, .. } = owner;
+        let reaches_drive = || match &op.op {
+            Op::Write { how, .. } => *how == WriteHow::Durable || log.config().direct,
+            op => matches!(op, Op::Fdatasync { .. }),
+        };
+        if self.appends.holds_back(handle) && reaches_drive() {
+            self.held.push(op);
+            self.held_at = events.now();
+        } else {
+            self.flushes.submit(events, op, || Client::of(log.first_flush_waiter(), log.route()));
+        }
+    }
+}
+
+pub(super) struct Disk {
+    drives: Vec<Drive>,
+    /// These two concern all drives at once.
+    stop_flushes: StopFlushes,
+    lingering: LingeringFiles,
+}
+
+impl Disk {
+    /// Without any setup, all logs count as on one drive that this shard has to itself.
+    /// `syncfs_file` must be used only for syncfs(2). A shard with several drives ignores it.
+    pub fn new(
+        setups: &[DriveSetup],
+        syncfs_file: Option<FileId>,
+        stop_flushes: StopFlushes,
+    ) -> Disk {
+        let drive = |setup: DriveSetup| Drive {
+            appends: AppendAdmission::new(&setup.budget),
+            setup,
+            held: Vec::new(),
+            held_at: Micros(0),
+            flushes: match setups.len() {
+                0 | 1 => Flushes::new(syncfs_file),
+                _ => Flushes::for_one_of_several_drives(),
+            },
+            cold_reads: ReadBudget::default(),
+            streamed_reads: StreamedReads::default(),
+        };
+        let own = || DriveSetup { dirs: Vec::new(), budget: DriveBudget::new(QUANTUM_BYTES) };
+        let drives = setups.iter().cloned().chain(setups.is_empty().then(own)).map(drive).collect();
+        Disk { drives, stop_flushes, lingering: LingeringFiles::default() }
+    }
+
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_bulk_bytes(&mut self, burst: u64, large: u64) {
+        self.drives.iter_mut().for_each(|drive| drive.appends.lower_bulk_bytes(burst, large));
+    }
+
+    #[cfg(feature = "unstable-internals")]
+    pub fn lower_syncfs_min(&mut self, flushes: usize) {
+        self.drives[0].flushes.lower_syncfs_min(flushes);
+    }
+
+    /// The number of the drive that holds a partition's directory.
+    pub fn find(&self, dir: &Path) -> usize {
+        self.drives.iter().position(|drive| drive.setup.holds(dir)).unwrap_or(0)
+    }
+
+    /// Returns true while small appends are active on a drive, so that its budget applies.
+    #[inline]
+    pub fn is_budgeted(&self, drive: usize, now: Micros) -> bool {
+        self.drives[drive].setup.budget.applies(now)
+    }
+
+    pub fn is_any_budgeted(&self, now: Micros) -> bool {
+        (0..self.drives.len()).any(|drive| self.is_budgeted(drive, now))
+    }
+
+    #[inline]
+    pub fn appends(&mut self, drive: usize) -> &mut AppendAdmission {
+        &mut self.drives[drive].appends
+    }
+
+    /// Releases the permits of the appends that have become durable.
+    #[inline]
+    pub fn settle<'a>(&mut self, now: Micros, log_of: impl Fn(Handle) -> Option<&'a Partition>) {
+        for drive in self.drives.iter_mut().filter(|drive| drive.appends.has_unsettled()) {
+            drive.appends.settle(now, &log_of);
+        }
+    }
+
+    /// Takes an operation of a log. Returns it if the log may take it as done.
+    #[inline(always)]
+    pub fn submit<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        owner: OpOwner<'_>,
+        op: LogOp,
+    ) -> Option<LogOp> {
+        if self.lingering.postpones(&op.op) {
+            return Some(op);
+        }
+        match self.stop_flushes.witness_for(&op.op, owner.dir) {
+            Some(witness) => self.stop_flushes.hold(op, witness, events.now()),
+            None => self.drives[owner.drive].submit_or_hold(events, owner, op),
+        }
+        None
+    }
+
+    /// Submits the held operations whose append has its turn now. Call it before the logs plan.
+    #[inline]
+    pub fn submit_held<'a, I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        owner_in: impl Fn(u32) -> OpOwner<'a>,
+    ) {
+        for drive in &mut self.drives {
+            for _ in 0..drive.held.len() {
+                let op = drive.held.remove(0);
+                drive.submit_or_hold(events, owner_in(op.slot), op);
+            }
+        }
+    }
+
+    /// Submits the queued flushes and closes. Call it once all logs have planned.
+    #[inline]
+    pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+        self.lingering.close_unread(events);
+        self.drives.iter_mut().for_each(|drive| drive.flushes.submit_queued(events, metrics));
+    }
+
+    /// Counts the completion of a log's operation.
+    #[inline]
+    pub fn on_done(&mut self, drive: usize, op: &Op, now: Micros) {
+        self.drives[drive].flushes.count_ended(op, now);
+    }
+
+    /// Handles the completion of a syncfs(2), and passes on the flushes that it has completed.
+    pub fn on_syncfs<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        error: Option<Errno>,
+        deliver: impl FnMut(LogOp),
+    ) {
+        self.drives[0].flushes.synced(events, error, deliver);
+    }
+
+    /// Call this for a log on another file system, which no syncfs(2) of this shard would reach.
+    pub fn forbid_syncfs(&mut self) {
+        self.drives[0].flushes.forbid_syncfs();
+        self.stop_flushes.forbid();
+    }
+
+    /// Keeps these files of a closing log open while responses are sent from them.
+    pub fn keep_open(&mut self, files: Vec<SharedFile>, now: Micros) {
+        self.lingering.keep(files, now);
+    }
+
+    /// Decides whether the shutdown of this many logs shares their flushes.
+    pub fn begin_stop(&mut self, logs: usize) {
+        self.stop_flushes.begin(logs);
+    }
+
+    pub fn shares_stop_flushes(&self) -> bool {
+        self.stop_flushes.is_on()
+    }
+
+    /// Submits the flushes of a shutdown, unless one of the `working` slots may soon add to them.
+    #[inline]
+    pub fn submit_stop_flushes<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        working: impl Iterator<Item = u32>,
+        drive_in: impl Fn(u32) -> usize,
+    ) {
+        if self.stop_flushes.has_held() {
+            let separate = self.stop_flushes.submit(events, working);
+            self.flush_separately(events, separate, drive_in);
+        }
+    }
+
+    /// Handles the completion of a shutdown's syncfs(2). Returns the flushes that it has completed.
+    pub fn on_stop_syncfs<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        error: Option<Errno>,
+        drive_in: impl Fn(u32) -> usize,
+    ) -> Vec<LogOp> {
+        let Released { durable, separate } = self.stop_flushes.synced(error);
+        self.flush_separately(events, separate, drive_in);
+        durable
+    }
+
+    fn flush_separately<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        flushes: Vec<LogOp>,
+        drive_in: impl Fn(u32) -> usize,
+    ) {
+        for op in flushes {
+            let drive = &mut self.drives[drive_in(op.slot)];
+            drive.flushes.submit(events, op, || Client::of(None, Route::InPlace));
+        }
+    }
+
+    /// Returns true if a cold read may begin now. The caller then counts it in [`Disk::cold_reads`].
+    pub fn admit_read(
+        &mut self,
+        drive: usize,
+        size: ReadSize,
+        now: Micros,
+        metrics: &mut ShardMetrics,
+    ) -> bool {
+        let Drive { setup, cold_reads, .. } = &mut self.drives[drive];
+        cold_reads.fits(&setup.budget, size, now, metrics)
+    }
+
+    pub fn cold_reads(&mut self, drive: usize) -> &mut ReadBudget {
+        &mut self.drives[drive].cold_reads
+    }
+
+    /// Queues the read of a response that has begun, for [`Disk::submit_streamed_reads`].
+    pub fn queue_streamed_read(&mut self, drive: usize, conn: ConnId, read: Op) {
+        self.drives[drive].streamed_reads.push(conn, read);
+    }
+
+    pub fn submit_streamed_reads<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        for Drive { setup, streamed_reads, .. } in &mut self.drives {
+            streamed_reads.submit(&setup.budget, events);
+        }
+    }
+
+    pub fn end_streamed_read(&mut self, conn: ConnId) {
+        self.drives.iter_mut().for_each(|drive| drive.streamed_reads.end(conn));
+    }
+
+    /// Returns true if a read waits for a permit. No completion of this shard may announce that, so
+    /// it has to ask again soon.
+    #[inline]
+    pub fn has_waiting_reads(&self) -> bool {
+        self.drives
+            .iter()
+            .any(|it| it.cold_reads.awaits_permit() || it.streamed_reads.has_waiting())
+    }
+
+    /// The time at which the held operations and the lingering files are next looked at.
+    #[inline]
+    pub fn next_deadline(&self) -> Micros {
+        let holding = self.drives.iter().filter(|drive| !drive.held.is_empty());
+        let polls = holding.map(|drive| drive.held_at.plus(POLL_INTERVAL));
+        polls.fold(self.lingering.next_deadline(), Micros::min)
+    }
+}
