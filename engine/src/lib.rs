@@ -10,6 +10,9 @@ pub mod compaction;
 pub mod format;
 pub mod io;
 pub mod log;
+pub mod messages;
+pub mod metadata;
+pub mod metrics;
 pub mod policy;
 pub mod shard;
 pub mod throttle;
@@ -18,5 +21,6 @@ mod deque;
 #[cfg(test)]
 #[path = "../../tests/support/needs.rs"]
 mod needs;
+mod request_error;
 
 use ringlog_wire::{errors, protocol, types};

@@ -18,9 +18,8 @@ use ringlog_engine::format::remote::*;
 use ringlog_engine::format::stored;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::log::METADATA_NAME;
-use ringlog_engine::shard::downloads::{
-    ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded,
-};
+use ringlog_engine::messages::chunk_index::ChunkIndex;
+use ringlog_engine::messages::downloads::{Download, DownloadLink, DownloadOrder, Downloaded};
 use ringlog_wire::protocol::api::{Message, Request};
 use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
 use ringlog_wire::protocol::offsets::{ListOffsetsRequest, special};

@@ -16,7 +16,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{SimIo, World};
 use ringlog_engine::log::METADATA_NAME;
-use ringlog_engine::shard::mailbox::ToDispatcher;
+use ringlog_engine::messages::ToDispatcher;
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog_kafka::ApiRequest;
 use ringlog_wire::types::Micros;

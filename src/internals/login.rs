@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
 use crate::access::{AccessRules, ScramHash, ScramVerifier};
-use crate::shard::mailbox::ToShard;
-use crate::shard::security::{ListenerSecurity, LoginJob, LoginMode, LoginQueue, ShardSecurity};
+use crate::messages::ToShard;
+use crate::messages::login::{ListenerSecurity, LoginJob, LoginMode, LoginQueue, ShardSecurity};
 
 /// Stands in for a shard's login thread.
 pub struct SimulatedLoginThread(Receiver<LoginJob>);

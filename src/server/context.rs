@@ -9,9 +9,8 @@ use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
+use crate::messages::{ReturnAddress, ShardBox, ToShard};
 use crate::protocol::api::Message;
-use crate::shard::ReturnAddress;
-use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::types::{Micros, ShardId};
 
 pub(super) struct Context<I> {

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::dirs::DataDirs;
 use crate::access::SharedRules;
 use crate::format::remote::NodeState;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::upload::{Inventory, InventoryTopic};
+use crate::messages::upload::{Inventory, InventoryTopic};
+use crate::metadata::catalogue::Catalogue;
 
 #[derive(Clone)]
 pub(super) struct Published(Arc<Mutex<PublishedState>>);

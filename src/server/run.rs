@@ -39,9 +39,9 @@ use crate::io::probe::dir::remove_leftovers;
 use crate::io::probe::{DirFacts, Features};
 use crate::io::process::{affinity, heap, owner, signal};
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::messages::{MAILBOX_MESSAGES_MAX, ShardBox, ToControl, ToDispatcher};
 use crate::shard::DriveSetup;
 use crate::shard::Hello;
-use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToControl, ToDispatcher};
 use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.

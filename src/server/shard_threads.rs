@@ -27,11 +27,10 @@ use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
 use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
-use crate::shard::downloads::DownloadLink;
-use crate::shard::kafka::cluster::Cluster;
-use crate::shard::mailbox::{ControlBox, ShardBox, ToControl, ToDispatcher, ToShard};
-use crate::shard::mailbox_wait::WaitFlag;
-use crate::shard::security::ShardSecurity;
+use crate::messages::downloads::DownloadLink;
+use crate::messages::login::ShardSecurity;
+use crate::messages::{ControlBox, ShardBox, ToControl, ToDispatcher, ToShard, WaitFlag};
+use crate::metadata::cluster::Cluster;
 use crate::shard::{
     ColdReads, DriveSetup, FetchConfig, Hello, ShardConfig, ShardLimits, workers_for_drives,
 };

@@ -21,11 +21,11 @@ use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{Prng, World};
 use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_engine::log::ClosedSegments;
-use ringlog_engine::policy::compaction::{CleanerOffsets, CleanerSegment};
-use ringlog_engine::shard::mailbox::{
+use ringlog_engine::messages::{
     CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
     TopicSettings,
 };
+use ringlog_engine::policy::compaction::{CleanerOffsets, CleanerSegment};
 use ringlog_wire::types::{Handle, ShardId};
 
 use crate::counting::measured;

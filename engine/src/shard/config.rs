@@ -6,9 +6,6 @@ use crate::format::validate::Depth;
 use crate::io::send_path::SendPath;
 use crate::types::{AckLevel, Micros, ShardId};
 
-/// The capacity of a mailbox, in messages.
-pub const MAILBOX_MESSAGES_MAX: usize = 1024;
-
 /// `--cold-reads`: the treatment of pages that a fetch reads from the disk.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum ColdReads {

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use super::ShardConfig;
-use super::catalogue::Catalogue;
+use super::config::ShardConfig;
 use super::disk::Disk;
 use super::event_loop::EventLoop;
-use super::mailbox::ControlBox;
-use super::metrics::ShardMetrics;
 use super::work::{Offload, WorkBudget};
 use crate::io::FileId;
 use crate::io::Io;
 use crate::io::buffers::Pool;
+use crate::messages::ControlBox;
+use crate::metadata::catalogue::Catalogue;
+use crate::metrics::ShardMetrics;
 
 pub(super) struct Context<'a, I: Io> {
     pub events: &'a mut EventLoop<I>,

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use ringlog_kafka::Response as KafkaResponse;
 
 use super::connections::queue::RequestState;
-use super::coordinator::reply::CallReply;
-use super::error::RequestError;
-use super::ids::RequestId;
-use super::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
-use super::internal_requests::{InternalRead, epoch_ends};
-use super::mailbox::{ToControl, ToDispatcher, ToShard};
-use super::remote_acks::HeldResponse;
+use super::coordinator::{markers, native, verify};
+use super::event_loop::ids::RequestId;
+use super::event_loop::stalls::Activity;
+use super::produce::remote_acks::HeldResponse;
+use super::refs::ShardRefs;
+use super::requests::internal::{InternalRead, epoch_ends};
 use super::response::Response;
-use super::stalls::Activity;
-use super::transactions::{markers, native, verify};
-use super::{Lifecycle, Shard, ShardRefs};
+use super::{Lifecycle, Shard};
 use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::log::Waiter;
+use crate::messages::internal::{InternalCall, InternalError, InternalReply, InternalRequest};
+use crate::messages::{CallReply, ToControl, ToDispatcher, ToShard};
+use crate::request_error::RequestError;
 
 const MESSAGES_PER_ITERATION: usize = 64;
 /// Longer responses of the group coordinator are refused while the buffer pool is over its limit.
@@ -123,7 +123,7 @@ impl<I: Io> Shard<I> {
             }
             ToShard::Internal(call) => self.internal_call(*call),
             ToShard::Snapshot(empty) => {
-                cx.metrics.request_snapshot(partitions.begin_refresh(), empty)
+                self.snapshots.push_back((self.partitions.begin_refresh(), empty))
             }
             ToShard::Stop => self.begin_stop(),
         }
@@ -205,17 +205,18 @@ impl<I: Io> Shard<I> {
     /// Works on a requested snapshot. With many changed partitions it takes several iterations.
     #[inline]
     pub(super) fn step_snapshot(&mut self) {
-        let Some(refresh) = self.metrics.awaited_refresh() else { return };
+        let Some(&(refresh, _)) = self.snapshots.front() else { return };
         if self.partitions.step_refresh(refresh) {
             self.send_snapshot();
         }
-        if self.metrics.awaited_refresh().is_some() {
+        if !self.snapshots.is_empty() {
             self.events.stay_awake();
         }
     }
 
     /// Sends the histograms and a copy of the counters to the control thread.
     fn send_snapshot(&mut self) {
+        let (_, empty) = self.snapshots.pop_front().expect("a snapshot was requested");
         let mut counters = self.metrics.counters();
         counters.add(&self.partitions.totals());
         counters.connections_open = self.connections.open() as u64;
@@ -227,7 +228,7 @@ impl<I: Io> Shard<I> {
         self.events.report(&mut counters);
         self.control.send(ToDispatcher::Snapshot {
             shard: self.config.id,
-            stages: self.metrics.swap_stages(),
+            stages: self.metrics.swap_stages(empty),
             counters: Box::new(counters),
         });
     }

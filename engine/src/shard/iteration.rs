@@ -4,12 +4,12 @@
 
 use super::connections::Need;
 use super::event_loop::IterationTimes;
-use super::ids::{RequestId, is_internal};
-use super::label::Label;
+use super::event_loop::ids::{RequestId, is_internal};
+use super::event_loop::label::Label;
+use super::event_loop::stalls::LOGGED_STALL_MIN;
 use super::partitions::UncopiedAck;
 use super::produce::acked;
-use super::remote_acks::HeldResponse;
-use super::stalls::LOGGED_STALL_MIN;
+use super::produce::remote_acks::HeldResponse;
 use super::{Lifecycle, Parts, Shard};
 use crate::io::{Completion, Errno, Io, Wait};
 use crate::throttle::log_seldom;

@@ -37,53 +37,29 @@
 //!
 //! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
 
-pub mod catalogue;
-pub mod downloads;
-pub mod histograms;
-pub mod kafka;
-pub mod mailbox;
-
-pub mod counters;
 pub mod guard;
-pub mod internal;
-pub mod lease;
-pub mod mailbox_wait;
-pub mod security;
 #[cfg(feature = "unstable-internals")]
 pub mod simulated;
-pub mod upload;
 
-mod brokers;
+mod cold_reads;
 mod config;
 mod connections;
 mod context;
 mod coordinator;
 mod disk;
-mod disk_requests;
-mod drop_behind;
-mod error;
 mod event_loop;
 mod fetch;
-mod ids;
 mod inbox;
-mod internal_requests;
 mod iteration;
-mod label;
-mod metrics;
 mod partitions;
 mod produce;
-mod queued_fetch;
-mod read_ahead;
-mod refusals;
-mod remote_acks;
+mod refs;
 mod requests;
 mod response;
-mod saturation;
-mod stalls;
 mod stop;
-mod transactions;
 mod work;
 
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -95,37 +71,36 @@ use crate::io::syscall::SyscallIo;
 use crate::io::uring::UringIo;
 use crate::io::{Errno, FileId, Io};
 use crate::log::datadir::META;
+use crate::messages::backpressure::MailboxWait;
+use crate::messages::downloads::DownloadLink;
+use crate::messages::{ControlBox, ToShard, WaitFlag};
+use crate::metadata::catalogue::Catalogue;
+use crate::metrics::ShardMetrics;
+use crate::metrics::histograms::Stages;
+use crate::metrics::saturation::SaturationWatch;
 use crate::types::Micros;
-use catalogue::Catalogue;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
 use coordinator::forward::Forwarder;
+use coordinator::markers::PendingMarkers;
 use disk::{Disk, StopFlushes};
-use downloads::DownloadLink;
 use event_loop::EventLoop;
 use fetch::Fetches;
-use guard::{Guard, Rights};
-use ids::ConnId;
-use internal_requests::InternalRequests;
-use mailbox::{ControlBox, ToShard};
-use mailbox_wait::{MailboxWait, WaitFlag};
-use metrics::ShardMetrics;
-use partitions::{LogEvents, Partitions};
+use guard::Guard;
+use partitions::{LogEvents, Partitions, TotalsRefresh};
 use produce::Produce;
-use remote_acks::RemoteAcks;
-use saturation::SaturationWatch;
-use transactions::markers::PendingMarkers;
+use produce::remote_acks::RemoteAcks;
+use refs::ShardRefs;
+use requests::internal::InternalRequests;
+use requests::kafka;
 use work::{Offload, QUOTA_NS, WorkBudget};
 
 pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use connections::ShardListeners;
-pub use coordinator::call::ReturnAddress;
-pub use coordinator::groups_mailbox;
-pub use coordinator::reply::CallReply;
 pub use disk::{DriveSetup, workers_for_drives};
-pub use partitions::{JournalConfig, traffic};
+pub use partitions::JournalConfig;
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
 const IDLE_PART: usize = 4;
@@ -222,6 +197,8 @@ struct Shard<I: Io> {
     offload: Offload,
     disk: Disk,
     metrics: ShardMetrics,
+    /// The requested snapshots, oldest first: the refresh that each waits for, and its histograms.
+    snapshots: VecDeque<(TotalsRefresh, Stages)>,
     connections: Connections,
     guard: Guard,
     partitions: Partitions,
@@ -244,22 +221,6 @@ struct Shard<I: Io> {
     saturation: SaturationWatch,
     lifecycle: Lifecycle,
     serves_since: Micros,
-}
-
-/// The [`Context`] together with the parts that request handlers work with.
-struct ShardRefs<'a, I: Io> {
-    cx: Context<'a, I>,
-    connections: &'a mut Connections,
-    partitions: &'a mut Partitions,
-    guard: &'a mut Guard,
-}
-
-impl<I: Io> ShardRefs<'_, I> {
-    /// The rights of a connection under the current rules.
-    #[inline]
-    fn rights(&mut self, conn: ConnId) -> Rights {
-        self.guard.rights(conn, self.connections.identity(conn))
-    }
 }
 
 /// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
@@ -309,6 +270,7 @@ impl<I: Io> Shard<I> {
             offload: Offload::default(),
             disk: Disk::new(&setup.drives, syncfs_file, stop_flushes),
             metrics: ShardMetrics::default(),
+            snapshots: VecDeque::new(),
             connections: Connections::new(setup.listeners, config.connections_max, limits, &waker),
             partitions: Partitions::new(&limits, journal, setup.flushed_commit_dirs),
             guard: Guard::default(),

@@ -7,9 +7,6 @@
 use std::net::SocketAddr;
 use std::sync::mpsc::SyncSender;
 
-use super::brokers::cluster::Cluster;
-use super::counters::Counters;
-use super::mailbox::{ControlBox, ShardBox, ToDispatcher};
 use super::work::WorkBudget;
 use super::{
     FetchConfig, Hello, STOP_SYNCFS_FLUSHES_MIN, Shard, ShardConfig, ShardLimits, ShardListeners,
@@ -20,6 +17,9 @@ use crate::io::buffers::Pool;
 use crate::io::sim::{SimIo, World};
 use crate::io::{Errno, FileId, Io, Wait};
 use crate::log::Partition;
+use crate::messages::{ControlBox, ShardBox, ToDispatcher};
+use crate::metadata::cluster::Cluster;
+use crate::metrics::counters::Counters;
 use crate::types::{AckLevel, Handle, Micros, ShardId};
 
 /// A shard's engine and listeners, with a setup that a test may change before it builds the shard.

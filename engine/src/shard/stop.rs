@@ -1,9 +1,9 @@
 //! Graceful shutdown: no new requests, every partition flushes and closes, the last responses are
 //! sent. Only connections have a deadline; the logs take as long as the disk needs.
 
-use super::mailbox::ToControl;
 use super::{Lifecycle, Shard};
 use crate::io::{Errno, Io, Wait};
+use crate::messages::ToControl;
 use crate::types::Micros;
 
 /// The kernel may take this long to complete the operations of closed connections.

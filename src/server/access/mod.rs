@@ -18,11 +18,10 @@ use super::error::{ControlError, path_error};
 use crate::access::{AccessData, AccessRules, AclBinding, Principal, SharedRules};
 use crate::format::identity::{MetaProperties, render_uuid};
 use crate::log::datadir::META;
+use crate::messages::login::LoginMode;
+use crate::messages::{Call, ShardBox, ToShard};
 use crate::server::topic_file::{self, Directory, TopicFile, absolute};
 use crate::shard::guard::access::access_failure;
-use crate::shard::kafka::Call;
-use crate::shard::mailbox::{ShardBox, ToShard};
-use crate::shard::security::LoginMode;
 
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
 pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, rules_of_file, write_private};

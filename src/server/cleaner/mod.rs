@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 
 use super::config::ServerConfig;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::messages::{ShardBox, ToDispatcher};
 use crate::shard::DriveSetup;
-use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use link::Mailboxes;
 use rounds::CleanerShare;
 pub(super) use rounds::Rounds;

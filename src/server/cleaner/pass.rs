@@ -17,9 +17,9 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::remote::COMPACTED_FILE;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
+use crate::messages::{CompactionOrder, LogToCompact, ToCompact};
 use crate::policy::compaction::{Cleanable, CleanerSegment};
 use crate::server::config::ServerConfig;
-use crate::shard::mailbox::{CompactionOrder, LogToCompact, ToCompact};
 use crate::types::Micros;
 
 /// A pass sleeps only when it is this far ahead of its rate limit.

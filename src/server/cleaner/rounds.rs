@@ -21,13 +21,13 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
+use crate::messages::{
+    CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
+};
+use crate::metadata::catalogue::handle_index;
 use crate::policy::compaction::{Cleanable, CleanerOffsets, CleanerSegment, cleanable};
 use crate::server::config::ServerConfig;
 use crate::shard::DriveSetup;
-use crate::shard::catalogue::handle_index;
-use crate::shard::mailbox::{
-    CompactionOrder, LogToCompact, ShardBox, ToCompact, ToControl, ToDispatcher, ToShard,
-};
 use crate::types::Handle;
 
 /// The size of the buffer pool. A pass has one operation in flight.

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::advertised::resolve_listener;
 use super::{ConfigError, ConfigResult, Flags, LoginFlag, ServerConfig};
-use crate::shard::security::{ListenerSecurity, LoginMode};
+use crate::messages::login::{ListenerSecurity, LoginMode};
 
 /// A listener.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

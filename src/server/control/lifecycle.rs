@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::time::Instant;
 
-use crate::shard::mailbox::{Closed, Recovered};
+use crate::messages::{Closed, Recovered};
 use crate::types::Handle;
 
 /// The phases of a server, in order.

@@ -8,9 +8,9 @@ use super::{Control, Phase};
 use crate::format::damage::{SUSPECTS_FLAG, Suspect};
 use crate::io::Io;
 use crate::log::{Damage, Inspection};
+use crate::messages::ToShard;
+use crate::metadata::catalogue::PartitionEntry;
 use crate::server::dirs::{CheckpointRow, DirFailure, LogStart};
-use crate::shard::catalogue::PartitionEntry;
-use crate::shard::mailbox::ToShard;
 use crate::types::{Handle, Micros, Offset, ShardId};
 
 impl<I: Io> Control<I> {

@@ -31,11 +31,11 @@ use super::tuning::descriptors::{DescriptorBudget, DescriptorWarnings};
 use crate::access::SharedRules;
 use crate::io::Io;
 use crate::io::sim::World;
-use crate::shard::internal::InternalError;
-use crate::shard::mailbox::{
+use crate::messages::internal::InternalError;
+use crate::messages::upload::Inventory;
+use crate::messages::{
     Closed, MAILBOX_MESSAGES_MAX, Recovered, ShardBox, ToControl, ToDispatcher, ToShard,
 };
-use crate::shard::upload::Inventory;
 use crate::types::{Handle, ShardId};
 use lifecycle::Lifecycle;
 

@@ -5,6 +5,9 @@
 use super::Control;
 use crate::access::{Operation, Resource};
 use crate::io::Io;
+use crate::messages::{CallReply, ReturnAddress};
+use crate::metadata::catalogue::PartitionEntry;
+use crate::metadata::rights::Rights;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};
 use crate::protocol::topics::{
@@ -18,10 +21,6 @@ use crate::server::error::{AdminResult, invalid_request};
 use crate::server::kafka;
 use crate::server::topic_config::{EffectiveSettings, SettingRow};
 use crate::server::topics::{ChangeOutcome, FinishedChange, ReplyTo, Topics};
-use crate::shard::CallReply;
-use crate::shard::ReturnAddress;
-use crate::shard::catalogue::PartitionEntry;
-use crate::shard::guard::Rights;
 
 impl<I: Io> Control<I> {
     /// Serves the requests in their order, as far as none could miss the effect of an earlier one.

@@ -10,12 +10,13 @@ use crate::format::reencode::Target;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::sim::{SimIo, World};
+use crate::log::Waiter;
+use crate::messages::{ToControl, ToDispatcher, TopicSettings};
 use crate::protocol::api::{Api, Message};
 use crate::protocol::topics::AlterRequest;
 use crate::server::config::Flags;
 use crate::server::topic_file::{StoredTopic, random_id};
 use crate::server::topics::window::{larger, of};
-use crate::shard::mailbox::{ToControl, ToDispatcher, TopicSettings, Waiter};
 
 const FRAME_MAX: usize = 8 << 20;
 
@@ -55,10 +56,10 @@ fn alter(control: &mut Control<SimIo>, flush: &str) {
     AlterRequest { name: "t", changes }.encode(&mut body).unwrap();
     let (shard, waiter, api) = (ShardId(0), Waiter(0), Api::AlterTopic.to_wire());
     control.handle(ToDispatcher::Native {
-        from: crate::shard::ReturnAddress { shard, waiter },
+        from: crate::messages::ReturnAddress { shard, waiter },
         api,
         body,
-        rights: crate::shard::guard::Rights::All,
+        rights: crate::metadata::rights::Rights::All,
     });
 }
 

@@ -6,8 +6,8 @@ use std::path::Path;
 use super::DataDirs;
 use crate::errors::ErrorCode;
 use crate::io::host::volume;
+use crate::metadata::catalogue::{Catalogue, STATE_NOT_OPEN};
 use crate::protocol::log_dirs::{DirPartition, DirTopic, LogDir};
-use crate::shard::catalogue::{Catalogue, STATE_NOT_OPEN};
 
 impl DataDirs {
     /// Lists the partitions of the `wanted` topics, or of all if that is empty. The result borrows

@@ -5,14 +5,12 @@ use std::sync::mpsc::SyncSender;
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::InitProducerIdResponse;
 
+use crate::messages::internal::InternalError;
+use crate::messages::{Caller, ReturnAddress, ShardBox};
+use crate::metadata::named::code;
 use crate::protocol::offsets::InitProducerResponse;
 use crate::server::context::encode;
 use crate::server::error::AdminResult;
-use crate::shard::ReturnAddress;
-use crate::shard::internal::InternalError;
-use crate::shard::kafka::Caller;
-use crate::shard::kafka::named::code;
-use crate::shard::mailbox::ShardBox;
 
 pub(in crate::server) enum IdRequest {
     /// It has the id and the epoch that the client has sent.

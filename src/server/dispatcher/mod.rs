@@ -21,13 +21,11 @@ use super::published::Published;
 use super::remote::RemoteMonitor;
 use super::topics::GroupsLink;
 use crate::errors::ErrorCode;
+use crate::messages::{Call, MAILBOX_MESSAGES_MAX, ReturnAddress, ShardBox, ToDispatcher};
+use crate::metadata::rights::Rights;
 use crate::protocol::api::{Api, Message};
 use crate::protocol::offsets::InitProducerRequest;
 use crate::protocol::stats::{LagRequest, RemoteRequest, StatsRequest};
-use crate::shard::ReturnAddress;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::Call;
-use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ShardBox, ToDispatcher};
 use crate::types::Micros;
 use work::Ticket;
 

@@ -5,7 +5,7 @@ use std::thread::JoinHandle;
 
 use super::{Dispatcher, Work};
 use crate::io;
-use crate::shard::mailbox::{MAILBOX_MESSAGES_MAX, ToDispatcher};
+use crate::messages::{MAILBOX_MESSAGES_MAX, ToDispatcher};
 
 /// Dropping this stops the thread, and closes its mailbox.
 pub(in crate::server) struct DispatcherThread {

@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use super::IdRequest;
-use crate::shard::ReturnAddress;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::Call;
-use crate::shard::mailbox::ToControl;
+use crate::messages::{Call, ReturnAddress, ToControl};
+use crate::metadata::rights::Rights;
 
 /// The queue of these has no bound of its own. The dispatcher counts the clients' requests, and the
 /// threads send at most a few messages for each partition.

@@ -13,9 +13,9 @@ use super::offset::{Offset, PendingOffset};
 use super::offsets::Offsets;
 use super::round::{Round, TransactionalProducer};
 use crate::access::Operation::Read;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::{Named, epoch, is_open};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::named::{Named, epoch, is_open};
+use crate::metadata::rights::Rights;
 
 /// Kafka's `offset.metadata.max.bytes`.
 const METADATA_BYTES_MAX: usize = 4096;

@@ -25,17 +25,17 @@ use super::round::{Clocks, MonotonicMs, Round, RoundResult, TransactionalProduce
 use super::table::{Group, GroupTable};
 use crate::access::{Operation, Resource};
 use crate::errors::ErrorCode;
+use crate::messages::groups_mailbox::{QueuedCall, allocated};
+use crate::messages::internal::InternalError;
+use crate::messages::{Call, Caller};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::cluster::Cluster;
+use crate::metadata::named::once_each;
+use crate::metadata::rights::Rights;
+use crate::metrics::reports::LagReport;
 use crate::server::config::KafkaConfig;
 use crate::server::state_store::StateStore;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{QueuedCall, allocated};
-use crate::shard::guard::Rights;
 use crate::shard::guard::kafka::commit_refused;
-use crate::shard::internal::InternalError;
-use crate::shard::kafka::cluster::Cluster;
-use crate::shard::kafka::named::once_each;
-use crate::shard::kafka::{Call, Caller};
-use crate::shard::mailbox::LagReport;
 use crate::throttle::log_seldom;
 
 /// Kafka's `offsets.retention.check.interval.ms`.

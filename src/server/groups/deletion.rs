@@ -10,9 +10,9 @@ use super::offsets::Expiry;
 use super::round::Round;
 use super::table::Group;
 use crate::access::Operation;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::{NO_ID, Named};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::named::{NO_ID, Named};
+use crate::metadata::rights::Rights;
 
 /// Handles OffsetDelete. Offsets of subscribed topics are not deleted.
 pub(super) fn delete_offsets(

@@ -14,13 +14,13 @@ use super::table::GroupTable;
 use super::uncommitted::UncommittedScan;
 use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
+use crate::messages::{ReturnAddress, ShardBox};
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
+use crate::metadata::named::is_open;
+use crate::metadata::rights::Rights;
+use crate::metrics::reports::{LagReport, TopicLag};
 use crate::protocol::stats::{GroupLag, LagResponse};
 use crate::server::context::encode;
-use crate::shard::ReturnAddress;
-use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::is_open;
-use crate::shard::mailbox::{LagReport, ShardBox, TopicLag};
 
 /// The most lags in a report, which bounds the series of the metrics page.
 const LAGS_MAX: usize = 1000;

@@ -16,9 +16,9 @@ use super::offset::{Offset, PendingOffset};
 use super::placement::{NameFilter, Placement};
 use super::round::{Clocks, LOG_EPOCH_HEADER, TOPIC_ID_HEADER};
 use super::table::{Group, GroupTable};
+use crate::messages::internal::{InternalReply, InternalRequest, PartitionEpoch};
+use crate::metadata::catalogue::{Catalogue, PartitionEntry};
 use crate::server::state_store::{LoadedRecord, RecordKind, StateStore};
-use crate::shard::catalogue::{Catalogue, PartitionEntry};
-use crate::shard::internal::{InternalReply, InternalRequest, PartitionEpoch};
 use crate::types::ShardId;
 
 /// The maximum number of passes over the topic to load groups that did not fit at first.

@@ -18,8 +18,8 @@ use super::consumer::{
 };
 use super::round::{MonotonicMs, Round};
 use crate::errors::ErrorCode;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
 use crate::throttle::log_seldom;
 use crate::types::WallMs;
 

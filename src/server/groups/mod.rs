@@ -57,8 +57,8 @@ use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 
 use super::config::ServerConfig;
 use super::state_store::Mailboxes;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::GroupsMailbox;
+use crate::messages::groups_mailbox::GroupsMailbox;
+use crate::metadata::catalogue::Catalogue;
 use budget::Budget;
 
 pub(super) use lag::LagRecipient;

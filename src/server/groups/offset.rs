@@ -13,9 +13,9 @@ use ringlog_kafka::stored::StoredOffset;
 
 use super::budget::btree_entry_bytes;
 use super::round::MonotonicMs;
-use crate::shard::catalogue::PartitionEntry;
-use crate::shard::groups_mailbox::allocated;
-use crate::shard::kafka::named::{ANY_EPOCH, NO_ID, epoch};
+use crate::messages::groups_mailbox::allocated;
+use crate::metadata::catalogue::PartitionEntry;
+use crate::metadata::named::{ANY_EPOCH, NO_ID, epoch};
 use crate::types::WallMs;
 
 /// A pending offset's entry in the index: its producer id, group, topic and partition.

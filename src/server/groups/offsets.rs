@@ -18,10 +18,10 @@ use super::index::OffsetIndex;
 use super::offset::{Offset, PendingOffset, is_same_topic};
 use super::round::Round;
 use crate::access::Operation::Describe;
-use crate::shard::catalogue::{Catalogue, PartitionEntry, TopicEntry};
-use crate::shard::groups_mailbox::allocated;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::{NO_ID, Named};
+use crate::messages::groups_mailbox::allocated;
+use crate::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry};
+use crate::metadata::named::{NO_ID, Named};
+use crate::metadata::rights::Rights;
 use crate::types::WallMs;
 
 /// Heap overhead per topic of a group, beyond its name and offsets.

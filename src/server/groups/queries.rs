@@ -15,11 +15,11 @@ use super::placement::Placement;
 use super::round::Round;
 use super::table::{Group, GroupTable};
 use crate::access::{Operation::Describe, Resource};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::allocated;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::cluster::operations;
-use crate::shard::kafka::named::{NO_ID, Named, once_each};
+use crate::messages::groups_mailbox::allocated;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::cluster::operations;
+use crate::metadata::named::{NO_ID, Named, once_each};
+use crate::metadata::rights::Rights;
 
 /// The first OffsetFetch versions with multiple groups, and with topic ids.
 const GROUPS_FROM_VERSION: i16 = 8;

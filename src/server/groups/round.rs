@@ -12,10 +12,9 @@ use ringlog_kafka::{Response, TopicId};
 use super::budget::{ADVICE, ROUND_BYTES};
 use crate::errors::ErrorCode;
 use crate::format::builder::NewHeader;
+use crate::messages::internal::InternalError;
+use crate::messages::{Caller, ReturnAddress};
 use crate::server::state_store::{NewRecord, StateStore};
-use crate::shard::ReturnAddress;
-use crate::shard::internal::InternalError;
-use crate::shard::kafka::Caller;
 use crate::throttle::log_seldom;
 use crate::types::WallMs;
 

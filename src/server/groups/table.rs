@@ -12,7 +12,7 @@ use super::membership::Membership;
 use super::offsets::Offsets;
 use super::round::{MonotonicMs, Round};
 use super::uncommitted::Uncommitted;
-use crate::shard::groups_mailbox::allocated;
+use crate::messages::groups_mailbox::allocated;
 
 /// Heap overhead per group, beyond its name, members and offsets.
 const GROUP_BYTES: usize = allocated(size_of::<Group>())

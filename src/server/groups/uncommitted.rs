@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::membership::Membership;
 use super::offsets::Offsets;
 use super::round::MonotonicMs;
-use crate::shard::catalogue::{Catalogue, PartitionEntry};
-use crate::shard::kafka::named::is_open;
+use crate::metadata::catalogue::{Catalogue, PartitionEntry};
+use crate::metadata::named::is_open;
 use crate::types::Handle;
 
 /// One group's partitions without a committed offset as of the last report, sorted by handle.

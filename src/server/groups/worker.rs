@@ -14,18 +14,20 @@ use super::budget::{Budget, ROUND_BYTES};
 use super::coordinator::Coordinator;
 use super::round::{MonotonicMs, Round, RoundResult, not_stored};
 use crate::errors::ErrorCode;
+use crate::messages::groups_mailbox::{GroupsInbox, QueuedCall};
+use crate::messages::internal::{InternalError, InternalRequest};
+use crate::messages::{
+    CallReply, InternalTopic, MAILBOX_MESSAGES_MAX, ReturnAddress, ShardBox, ToControl,
+};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
+use crate::metrics::reports::LagReport;
 use crate::protocol::produce::BATCHES_AT;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{Mailboxes, ServerLink, Simulation};
 use crate::server::state_store::{StateStore, StoreLimits, StoreTransport};
 use crate::server::topic_config::INTERNAL_TOPIC_SETTINGS;
 use crate::server::transactions::{OffsetsDecision, PendingCall, TransactionCoordinator};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{GroupsInbox, QueuedCall};
-use crate::shard::guard::Rights;
-use crate::shard::internal::{InternalError, InternalRequest};
-use crate::shard::mailbox::{InternalTopic, LagReport, MAILBOX_MESSAGES_MAX, ShardBox, ToControl};
-use crate::shard::{CallReply, ReturnAddress};
 
 pub(super) const TOPIC: InternalTopic =
     InternalTopic { name: OFFSETS_TOPIC, settings: INTERNAL_TOPIC_SETTINGS };

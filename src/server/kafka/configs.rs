@@ -9,14 +9,14 @@ use ringlog_kafka::messages::*;
 use super::{Admin, ItemError, ItemResult, distinct, error_fields, invalid};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
+use crate::messages::login::{ListenerSecurity, LoginMode};
+use crate::metadata::named::once_each;
+use crate::metadata::rights::Rights;
 use crate::protocol::topics::ConfigSource;
 use crate::server::config::KafkaConfig;
 use crate::server::config::security::Service;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::server::topics::{AlterPlan, Topics};
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::once_each;
-use crate::shard::security::{ListenerSecurity, LoginMode};
 
 /// Kafka's resource types.
 const TOPIC: i8 = 2;

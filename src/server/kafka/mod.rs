@@ -18,10 +18,10 @@ use super::topic_file::absolute;
 use super::topics::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
-use crate::shard::guard::{Denied, Rights};
-use crate::shard::kafka::cluster::Cluster;
-use crate::shard::kafka::named::code;
-use crate::shard::kafka::{Call, Caller};
+use crate::messages::{Call, Caller};
+use crate::metadata::cluster::Cluster;
+use crate::metadata::named::code;
+use crate::metadata::rights::{Denied, Rights};
 
 pub(super) use topics::TopicJobs;
 

@@ -9,8 +9,8 @@ use ringlog_kafka::messages::*;
 use super::{Admin, ItemError, ItemResult, error_fields};
 use crate::access::{Operation, Resource};
 use crate::io::Io;
+use crate::metadata::cluster::Cluster;
 use crate::server::topics::{PartitionMove, Topics};
-use crate::shard::kafka::cluster::Cluster;
 use crate::types::ShardId;
 
 pub(super) fn alter<I: Io>(

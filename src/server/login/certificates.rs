@@ -16,10 +16,10 @@ use tokio::sync::watch;
 use x509_parser::parse_x509_certificate;
 use x509_parser::x509::X509Version;
 
+use crate::messages::login::CurrentTls;
 use crate::server::config::ServerConfig;
 use crate::server::config::security::TlsFiles;
 use crate::server::error::RunError;
-use crate::shard::security::CurrentTls;
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -7,9 +7,9 @@ use std::thread::JoinHandle;
 
 use super::Certificates;
 use crate::io::process::affinity;
+use crate::messages::login::{LoginJob, LoginQueue, ShardSecurity};
 use crate::server::config::ServerConfig;
 use crate::server::error::RunError;
-use crate::shard::security::{LoginJob, LoginQueue, ShardSecurity};
 
 const SHARDS_PER_THREAD: usize = 4;
 /// Handshakes go first, but a flood of them must not starve the passwords.

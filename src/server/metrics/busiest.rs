@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use crate::metadata::catalogue::{Catalogue, MarksNow};
+use crate::metadata::traffic::cooled;
 use crate::protocol::stats::{Busiest, Busy};
-use crate::shard::catalogue::{Catalogue, MarksNow};
-use crate::shard::traffic::cooled;
 use crate::types::Micros;
 
 /// Returns the `max` busiest partitions. Ties are broken by total bytes in and out, then by topic
@@ -55,7 +55,9 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::shard::catalogue::{PartitionEntry, TopicEntry, handle};
+    use crate::metadata::catalogue::PartitionEntry;
+    use crate::metadata::catalogue::TopicEntry;
+    use crate::metadata::catalogue::handle;
     use crate::types::ShardId;
 
     #[test]

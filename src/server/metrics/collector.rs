@@ -6,16 +6,16 @@ use std::time::Instant;
 use tokio::sync::oneshot;
 
 use super::busiest::busiest;
+use crate::messages::{ReturnAddress, ShardBox, ToShard};
+use crate::metadata::rights::Rights;
+use crate::metrics::counters::Counters;
+use crate::metrics::histograms::Stages;
+use crate::metrics::reports::{Scrape, ShardScrape};
 use crate::protocol::stats::{
     Counter, Histogram, PARTITIONS_MAX, StatsRequest, StatsResponse, flags,
 };
 use crate::server::context::encode;
 use crate::server::published::Published;
-use crate::shard::ReturnAddress;
-use crate::shard::counters::Counters;
-use crate::shard::guard::Rights;
-use crate::shard::histograms::Stages;
-use crate::shard::mailbox::{Scrape, ShardBox, ShardScrape, ToShard};
 use crate::types::{Micros, ShardId};
 
 enum Recipient {

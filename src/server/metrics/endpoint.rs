@@ -19,9 +19,9 @@ use super::prometheus;
 use super::remote::StandbyPage;
 use super::transactions::StableOffsetStalls;
 use crate::io::process::affinity;
+use crate::messages::ToDispatcher;
 use crate::server::error::RunError;
 use crate::server::remote::RemoteMonitor;
-use crate::shard::mailbox::ToDispatcher;
 
 /// At this limit, a new connection evicts the oldest one that is waiting for its client.
 const CONNECTIONS_MAX: usize = 32;

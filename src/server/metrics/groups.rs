@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{gauge, gauges};
-use crate::shard::mailbox::{LagReport, TopicLag};
+use crate::metrics::reports::{LagReport, TopicLag};
 use crate::text::controls_display;
 
 /// Without a report the lag is unknown. Its series are then absent, because 0 would end an alert.

@@ -11,10 +11,11 @@ use super::http::{BasicLogin, Rejection};
 use crate::access::sasl::Passwords;
 use crate::access::{Operation, Principal, Resource, SharedRules};
 use crate::io::process::affinity;
+use crate::messages::login::{
+    CertificateName, ListenerSecurity, LoginMode, certificate_name, explain_handshake,
+};
 use crate::server::config::security::{SecurityConfig, Service};
 use crate::server::login::Certificates;
-use crate::shard::security::explain_handshake;
-use crate::shard::security::{CertificateName, ListenerSecurity, LoginMode, certificate_name};
 use crate::throttle::log_seldom;
 
 /// A client of the metrics page, as far as it is known before its request.

@@ -14,11 +14,11 @@ use super::family::{counters, gauge, gauges};
 use super::process::ProcessMetrics;
 use super::{groups, remote, topics, transactions};
 use crate::io::host::volume;
+use crate::metadata::catalogue::STATE_NAMES;
+use crate::metrics::counters::{COUNTERS, CounterKind};
+use crate::metrics::histograms::{BUCKETS_US, Buckets, STAGES};
+use crate::metrics::reports::{LagReport, Scrape};
 use crate::server::remote::RemoteMonitor;
-use crate::shard::catalogue::STATE_NAMES;
-use crate::shard::counters::{COUNTERS, CounterKind};
-use crate::shard::histograms::{BUCKETS_US, Buckets, STAGES};
-use crate::shard::mailbox::{LagReport, Scrape};
 
 /// Families of counters whose names differ in their last words, each as one metric with a label:
 /// the prefix of the names, the metric, its label, and its help text.

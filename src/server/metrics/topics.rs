@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{counters, gauge, gauges};
-use crate::shard::catalogue::{Catalogue, TopicEntry};
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
 
 /// Only this many topics have series, the largest ones.
 const TOPICS_MAX: usize = 1000;
@@ -83,9 +83,11 @@ mod tests {
     use std::time::{Duration, SystemTime};
 
     use super::*;
+    use crate::metadata::catalogue::MarksNow;
+    use crate::metadata::catalogue::PartitionEntry;
+    use crate::metadata::catalogue::handle;
+    use crate::metrics::reports::Scrape;
     use crate::server::metrics::prometheus;
-    use crate::shard::catalogue::{MarksNow, PartitionEntry, handle};
-    use crate::shard::mailbox::Scrape;
     use crate::types::ShardId;
 
     #[test]

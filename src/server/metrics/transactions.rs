@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{counter, gauge};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::kafka::named::is_open;
-use crate::shard::mailbox::TransactionReport;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::named::is_open;
+use crate::metrics::reports::TransactionReport;
 use crate::types::Handle;
 
 /// The partitions whose last stable offset is behind their high watermark: that offset, and the

@@ -10,10 +10,10 @@ use super::lease::LeaseStatus;
 use super::role::{Role, StandbyStatus};
 use super::store::StoreCounters;
 use crate::access::{Operation, Resource};
+use crate::messages::lease::LeaseGate;
+use crate::metadata::catalogue::TopicEntry;
+use crate::metadata::rights::Rights;
 use crate::protocol::stats::{CopiedPartition, PARTITIONS_MAX, RemoteResponse};
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::guard::Rights;
-use crate::shard::lease::LeaseGate;
 use crate::types::Micros;
 
 /// A status that is overdue by more than this says that its thread hangs.

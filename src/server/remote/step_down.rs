@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::host::sleep;
 use super::status::RemoteMonitor;
-use crate::shard::mailbox::{ToControl, ToDispatcher};
+use crate::messages::{ToControl, ToDispatcher};
 
 const MAILBOX_RETRY: Duration = Duration::from_millis(5);
 

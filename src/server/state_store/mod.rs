@@ -18,9 +18,9 @@ use std::sync::Arc;
 use crate::errors::ErrorCode;
 use crate::format::batch::{Attributes, Codec, HEADER_LEN};
 use crate::format::builder::{BatchBuilder, NewHeader};
-use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::internal::{InternalError, InternalRequest};
-use crate::shard::mailbox::InternalTopic;
+use crate::messages::InternalTopic;
+use crate::messages::internal::{InternalError, InternalRequest};
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
 use crate::types::WallMs;
 use transport::PendingResults;
 

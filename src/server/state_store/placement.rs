@@ -8,7 +8,7 @@ use ringlog_kafka::stored::partition_of;
 
 use super::MonotonicMs;
 use crate::errors::ErrorCode;
-use crate::shard::internal::InternalError;
+use crate::messages::internal::InternalError;
 
 /// Kafka's default partition count for both internal topics, and the highest one that is inferred.
 const BROKER_PARTITIONS: usize = 50;

@@ -8,8 +8,8 @@ use crate::format::codec::CodecError;
 use crate::format::record::Headers;
 use crate::format::stored::scan;
 use crate::format::unpack::{UnpackError, UnpackFault, Unpacker};
-use crate::shard::catalogue::PartitionEntry;
-use crate::shard::internal::{InternalError, InternalReply, InternalRequest};
+use crate::messages::internal::{InternalError, InternalReply, InternalRequest};
+use crate::metadata::catalogue::PartitionEntry;
 
 /// The key of the control record that commits a transaction.
 const COMMIT_MARKER: [u8; 4] = [0, 0, 0, 1];

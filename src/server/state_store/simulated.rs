@@ -12,11 +12,12 @@ use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::sim::World;
 use crate::log::{LogConfig, Partition, Visibility};
-use crate::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{
+use crate::messages::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
+use crate::messages::{
     InternalTopic, PartitionSpec, ShardBox, ToDispatcher, ToShard, TopicSettings,
 };
+use crate::metadata::catalogue;
+use crate::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::shard::simulated::{ShardBuilder, SimulatedShard};
 use crate::types::{Micros, ShardId};
 

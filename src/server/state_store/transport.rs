@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
-use crate::shard::mailbox::{InternalTopic, ShardBox, ToControl, ToDispatcher, ToShard};
+use crate::messages::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
+use crate::messages::{InternalTopic, ShardBox, ToControl, ToDispatcher, ToShard};
+use crate::metadata::catalogue::TopicEntry;
 use crate::types::{ShardId, WallMs};
 
 /// Milliseconds on the monotonic clock.

@@ -6,12 +6,12 @@ use super::value::Value;
 use crate::format::batch::Codec;
 use crate::format::reencode::Target;
 use crate::log::LogConfig;
+use crate::messages::TopicSettings;
 use crate::policy::FlushPolicy;
 use crate::policy::compaction::CompactionConfig;
 use crate::policy::prealloc::Prealloc;
 use crate::policy::tiering::{TieringConfig, TieringMode};
 use crate::protocol::topics::ConfigSource;
-use crate::shard::mailbox::TopicSettings;
 
 /// The settings that one layer defines.
 pub(super) type Layer = BTreeMap<&'static str, Value>;

@@ -10,9 +10,9 @@ use super::table::{SETTINGS, Setting, find};
 use super::value::Value;
 use super::{checks, notices};
 use crate::log::LogConfig;
+use crate::messages::TopicSettings;
+use crate::metadata::catalogue::TopicEntry;
 use crate::protocol::topics::ConfigSource;
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::mailbox::TopicSettings;
 
 /// The settings that define the flush policy together.
 const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];

@@ -10,11 +10,11 @@ use super::queue::Addition;
 use super::{ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
+use crate::metadata::catalogue::TopicEntry;
 use crate::server::context::Context;
 use crate::server::dirs::CreationSyncs;
 use crate::server::error::{AdminResult, invalid_request, storage_error};
 use crate::server::topic_file::StoredTopic;
-use crate::shard::catalogue::TopicEntry;
 use crate::types::ShardId;
 
 impl Topics {

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use super::{Topics, adoption, window};
 use crate::io::Io;
+use crate::messages::ToShard;
+use crate::metadata::catalogue::TopicEntry;
 use crate::policy::FlushPolicy;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
 use crate::server::topic_config::{known_name, stored_override};
 use crate::server::topic_file::StoredTopic;
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::mailbox::ToShard;
 
 /// New values by setting name; `None` removes the override.
 type Changes<'a> = [(&'a str, Option<&'a str>)];

@@ -17,14 +17,14 @@ use super::{FinishedChange, ReplyTo, Topics, check_name, leaders, window};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
+use crate::messages::InternalTopic;
+use crate::messages::internal::InternalError;
+use crate::metadata::catalogue::TopicEntry;
 use crate::server::context::Context;
 use crate::server::dirs::{CreationSyncs, DirFailure, NewPartition, syncfs_pays};
 use crate::server::error::{AdminError, AdminResult, invalid_config, storage_error};
 use crate::server::topic_config::{EffectiveSettings, stored_override};
 use crate::server::topic_file::{StoredTopic, random_id, topic_id};
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::internal::InternalError;
-use crate::shard::mailbox::InternalTopic;
 use crate::types::{Handle, ShardId};
 
 /// A validated topic that is ready to be created.

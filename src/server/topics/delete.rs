@@ -14,10 +14,10 @@ use ringlog_kafka::stored::TRANSACTIONS_TOPIC;
 use super::{ChangeOutcome, FinishedChange, ReplyTo, Topics};
 use crate::errors::ErrorCode;
 use crate::io::Io;
+use crate::messages::ToShard;
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, storage_error};
-use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::mailbox::ToShard;
 use crate::types::Handle;
 
 /// A request that waits for the shards to close the partitions of its topics.

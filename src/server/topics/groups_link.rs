@@ -10,14 +10,14 @@ use ringlog_kafka::TopicId;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use crate::errors::ErrorCode;
+use crate::messages::{Call, ShardBox, ToDispatcher, ToShard};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
+use crate::metrics::reports::LagReport;
 use crate::server::config::ServerConfig;
 use crate::server::groups::{CoordinatorHandle, DeletedTopic, LagRecipient, WorkerParts};
 use crate::server::state_store::Mailboxes;
 use crate::server::topic_file::{TopicFile, topic_id};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::Call;
-use crate::shard::mailbox::{LagReport, ShardBox, ToDispatcher, ToShard};
 
 #[derive(Clone)]
 pub(in crate::server) struct GroupsLink(Arc<Mutex<LinkState>>);

@@ -10,11 +10,11 @@ use std::collections::HashMap;
 use super::store::TopicStore;
 use crate::io::Io;
 use crate::log::LastLeader;
+use crate::metadata::catalogue::{Catalogue, PartitionEntry};
 use crate::policy::place::{ShardWish, fit_to_shards};
 use crate::server::context::Context;
 use crate::server::topic_file::TopicFile;
 use crate::server::topic_file::placement::TopicPlacement;
-use crate::shard::catalogue::{Catalogue, PartitionEntry};
 use crate::types::{Handle, ShardId};
 
 /// The shard that is to open a partition.

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use super::partitions::OpenOrders;
 use super::{ChangeOutcome, FinishedChange, ReplyTo};
 use crate::io::Io;
+use crate::messages::{ShardBox, ToShard};
+use crate::metadata::catalogue::TopicEntry;
 use crate::server::context::Context;
 use crate::server::error::storage_error;
-use crate::shard::catalogue::TopicEntry;
-use crate::shard::mailbox::{ShardBox, ToShard};
 use crate::types::{Handle, ShardId};
 
 /// The most orders that a shard has in its mailbox.

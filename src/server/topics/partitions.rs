@@ -7,13 +7,14 @@ use std::sync::Arc;
 use super::adoption;
 use super::leaders::NewLeader;
 use crate::log::{LastLeader, Visibility};
+use crate::messages::{PartitionSpec, ToShard};
+use crate::metadata::catalogue;
+use crate::metadata::catalogue::{Catalogue, PartitionEntry, STATE_NAMES, TopicEntry};
 use crate::policy::place::PartitionCounts;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
 use crate::server::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
-use crate::shard::catalogue::{self, Catalogue, PartitionEntry, STATE_NAMES, TopicEntry};
-use crate::shard::mailbox::{PartitionSpec, ToShard};
 use crate::types::{Handle, ShardId};
 
 /// Messages that tell shards to open partitions, or why those stay offline.

@@ -4,8 +4,8 @@ use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use super::ReplyTo;
+use crate::metadata::catalogue::TopicEntry;
 use crate::server::topic_file::StoredTopic;
-use crate::shard::catalogue::TopicEntry;
 use crate::types::ShardId;
 
 /// A step takes topics until it has this many new partitions. They share its syncs, and between two

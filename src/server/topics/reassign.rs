@@ -8,10 +8,10 @@ use uuid::Uuid;
 use super::Topics;
 use crate::format::identity::render_uuid;
 use crate::io::Io;
+use crate::metadata::catalogue::TopicEntry;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, storage_error};
 use crate::server::topic_file::placement::Placements;
-use crate::shard::catalogue::TopicEntry;
 use crate::types::ShardId;
 
 /// A move to the partition's own shard cancels a pending one.

@@ -16,6 +16,7 @@ use crate::io::Io;
 use crate::log::METADATA_NAME;
 use crate::log::datadir::DataDirError;
 use crate::log::store_with_evicted;
+use crate::metadata::catalogue::HANDLE_INDEX_BITS;
 use crate::server::config::ServerConfig;
 use crate::server::context::Context;
 use crate::server::dirs::{
@@ -24,7 +25,6 @@ use crate::server::dirs::{
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::{FILE_NAME, NOWHERE, StoredTopic, TopicFile, random_id, topic_id};
-use crate::shard::catalogue::HANDLE_INDEX_BITS;
 
 /// The number of distinct partition handles.
 const PARTITIONS_MAX: u64 = 1 << HANDLE_INDEX_BITS;

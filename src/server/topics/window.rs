@@ -9,11 +9,11 @@
 
 use super::store::TopicStore;
 use crate::io::Io;
+use crate::messages::TopicSettings;
+use crate::metadata::catalogue::Catalogue;
 use crate::server::context::Context;
 use crate::server::topic_config::TopicDefaults;
 use crate::server::topic_file::StoredTopic;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::mailbox::TopicSettings;
 
 /// TOML's largest integer.
 const WINDOW_MAX: u64 = i64::MAX as u64;

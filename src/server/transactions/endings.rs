@@ -7,9 +7,8 @@
 use std::collections::HashMap;
 
 use super::CallResult;
+use crate::messages::{Caller, ReturnAddress};
 use crate::server::state_store::MonotonicMs;
-use crate::shard::ReturnAddress;
-use crate::shard::kafka::Caller;
 
 /// A full or offline partition delays the response by no more than this.
 const WAIT_MS: i64 = 250;

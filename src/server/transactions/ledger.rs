@@ -12,13 +12,13 @@ use super::loader::{
 };
 use super::table::TransactionTable;
 use super::transaction::{Claim, EpochChange, ProducerEpoch, Transaction};
+use crate::messages::ToDispatcher;
+use crate::messages::internal::InternalError;
+use crate::metadata::catalogue::Catalogue;
 use crate::server::config::ServerConfig;
 use crate::server::state_store::{
     Clocks, MonotonicMs, NewRecord, ServerLink, StatePlacement, StateStore,
 };
-use crate::shard::catalogue::Catalogue;
-use crate::shard::internal::InternalError;
-use crate::shard::mailbox::ToDispatcher;
 use crate::throttle::log_seldom;
 
 /// The id's last transaction is still ending, so the request should be tried again after that.

@@ -12,8 +12,8 @@ use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, TransactionRecord};
 use super::table::TransactionTable;
 use super::transaction::{ProducerEpoch, Transaction};
 use crate::errors::ErrorCode;
+use crate::messages::internal::InternalError;
 use crate::server::state_store::{Clocks, LoadedRecord, RecordKind, StateStore};
-use crate::shard::internal::InternalError;
 
 /// A record header with the producer id and epoch that InitProducerId has replaced, big-endian. It
 /// lets a producer repeat that request after a restart. Brokers ignore it.

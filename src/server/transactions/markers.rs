@@ -11,10 +11,11 @@ use std::sync::mpsc::{Receiver, TryRecvError};
 use super::ledger::logged;
 use super::transaction::{ProducerEpoch, Transaction};
 use crate::errors::ErrorCode;
+use crate::messages::internal::{
+    InternalError, InternalReply, InternalRequest, InternalResult, PartitionMarker,
+};
+use crate::metadata::catalogue::{Catalogue, PartitionEntry};
 use crate::server::state_store::{MonotonicMs, ServerLink};
-use crate::shard::catalogue::{Catalogue, PartitionEntry};
-use crate::shard::internal::{InternalError, InternalReply, InternalRequest};
-use crate::shard::internal::{InternalResult, PartitionMarker};
 use crate::throttle::log_seldom;
 use crate::types::ShardId;
 

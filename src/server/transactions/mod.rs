@@ -41,12 +41,11 @@ use ringlog_kafka::{Code, Request, Response};
 
 use super::config::ServerConfig;
 use super::state_store::{Clocks, MonotonicMs, ServerLink, StateStore};
-use crate::shard::CallReply;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::QueuedCall;
-use crate::shard::internal::{InternalError, InternalRequest, PartitionGrant};
-use crate::shard::kafka::Caller;
-use crate::shard::mailbox::TransactionReport;
+use crate::messages::groups_mailbox::QueuedCall;
+use crate::messages::internal::{InternalError, InternalRequest, PartitionGrant};
+use crate::messages::{CallReply, Caller};
+use crate::metadata::catalogue::Catalogue;
+use crate::metrics::reports::TransactionReport;
 use crate::types::ShardId;
 use endings::Endings;
 use ledger::{Ledger, SyncResult};

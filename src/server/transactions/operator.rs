@@ -12,11 +12,11 @@ use super::OffsetsDecision;
 use super::ledger::{Ledger, logged};
 use super::markers::{MarkerMails, find_partition};
 use crate::errors::ErrorCode;
+use crate::messages::Caller;
+use crate::messages::internal::PartitionMarker;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::named::code;
 use crate::server::state_store::ServerLink;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::internal::PartitionMarker;
-use crate::shard::kafka::Caller;
-use crate::shard::kafka::named::code;
 use crate::throttle::log_seldom;
 
 const REQUESTS_MAX: usize = 16;

@@ -10,11 +10,11 @@ use ringlog_kafka::stored::TransactionStatus;
 use super::ledger::Ledger;
 use super::transaction::Transaction;
 use crate::access::{Operation, Resource};
+use crate::metadata::named::once_each;
+use crate::metadata::rights::Rights;
+use crate::metrics::reports::TransactionReport;
 use crate::server::pattern;
 use crate::server::state_store::Clocks;
-use crate::shard::guard::Rights;
-use crate::shard::kafka::named::once_each;
-use crate::shard::mailbox::TransactionReport;
 
 /// The wall clock covers the time before a restart, and the monotonic one a jump back.
 fn age_ms(transaction: &Transaction, clocks: Clocks) -> i64 {

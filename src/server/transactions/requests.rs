@@ -9,10 +9,10 @@ use super::ledger::{Addition, ENDING, Ledger, OUTDATED};
 use super::markers::find_partition;
 use super::transaction::ProducerEpoch;
 use crate::access::{Operation, Resource};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
+use crate::messages::internal::PartitionGrant;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
 use crate::shard::guard::kafka::txn_commit_refused;
-use crate::shard::internal::PartitionGrant;
 use crate::types::ShardId;
 
 /// A grant that may be sent once its partition of `__transaction_state` is durable.

@@ -13,8 +13,8 @@ use ringlog_kafka::messages::TopicPartitions;
 use ringlog_kafka::stored::TransactionStatus::{self, *};
 use ringlog_kafka::stored::{OFFSETS_TOPIC, StoredTransaction};
 
+use crate::metadata::catalogue::Catalogue;
 use crate::server::state_store::{Clocks, MonotonicMs};
-use crate::shard::catalogue::Catalogue;
 use crate::types::WallMs;
 
 /// The last epoch that a producer gets. The one above it is kept for fencing that producer.

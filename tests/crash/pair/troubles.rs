@@ -5,7 +5,7 @@ use std::ops::Range;
 use ringlog::internals::simulation::SimulatedBucket;
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::Faults;
-use ringlog_engine::shard::mailbox::ToControl;
+use ringlog_engine::messages::ToControl;
 use ringlog_wire::types::Micros;
 
 use super::{APPEND_EVERY_MS, Pair, STANDBY_AFTER_MS, TOPICS};

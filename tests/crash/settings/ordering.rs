@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use ringlog_engine::format::batch::Codec;
 use ringlog_engine::io::sim::World;
-use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_engine::messages::ToShard;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::topics::{AlterRequest, CreateRequest};
 

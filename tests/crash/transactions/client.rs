@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use ringlog_engine::io::sim::World;
-use ringlog_engine::shard::catalogue::Catalogue;
+use ringlog_engine::metadata::catalogue::Catalogue;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiRequest, Code};
 use ringlog_wire::errors::ErrorCode;

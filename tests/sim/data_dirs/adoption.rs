@@ -5,7 +5,7 @@ use std::sync::mpsc::sync_channel;
 
 use ringlog_engine::io::sim::World;
 use ringlog_engine::log::create;
-use ringlog_engine::shard::mailbox::ToControl;
+use ringlog_engine::messages::ToControl;
 use uuid::Uuid;
 
 use super::harness::{Server, with};

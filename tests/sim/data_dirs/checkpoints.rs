@@ -11,7 +11,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::{PartitionSpec, ShardBox, ToControl, ToShard};
+use ringlog_engine::messages::{PartitionSpec, ShardBox, ToControl, ToShard};
 use ringlog_wire::types::ShardId;
 
 use super::harness::{Server, paths, with};

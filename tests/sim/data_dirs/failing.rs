@@ -9,7 +9,7 @@ use ringlog_engine::format::checkpoint::parse_offsets;
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::{FaultEffect, On, World};
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::ToControl;
+use ringlog_engine::messages::ToControl;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::log_dirs::{LogDirsRequest, LogDirsResponse};

@@ -8,11 +8,10 @@ use ringlog::server::config::Flags;
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{SimIo, World};
-use ringlog_engine::shard::catalogue::{STATE_NOT_OPEN, TopicEntry};
-use ringlog_engine::shard::guard::Rights;
-use ringlog_engine::shard::kafka::cluster::Cluster;
-use ringlog_engine::shard::kafka::{Call, Caller};
-use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
+use ringlog_engine::messages::{Call, Caller, ToDispatcher, ToShard};
+use ringlog_engine::metadata::catalogue::{STATE_NOT_OPEN, TopicEntry};
+use ringlog_engine::metadata::cluster::Cluster;
+use ringlog_engine::metadata::rights::Rights;
 use ringlog_kafka::messages::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ringlog_kafka::{ApiRequest, Code, RequestHead};
 use ringlog_wire::errors::ErrorCode;
@@ -158,7 +157,7 @@ impl Server {
                 let marks = &partition.marks;
                 if marks.now().state != STATE_NOT_OPEN {
                     let now = marks.now();
-                    marks.publish(ringlog_engine::shard::catalogue::MarksNow {
+                    marks.publish(ringlog_engine::metadata::catalogue::MarksNow {
                         high_watermark,
                         ..now
                     });

@@ -9,7 +9,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::sim::{SimIo, World};
 use ringlog_engine::log::create;
 use ringlog_engine::log::datadir::Checkpoint;
-use ringlog_engine::shard::mailbox::ToControl;
+use ringlog_engine::messages::ToControl;
 use ringlog_wire::errors::ErrorCode;
 use uuid::Uuid;
 

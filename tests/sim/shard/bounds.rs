@@ -4,8 +4,8 @@
 use ringlog_engine::format::batch::{Codec, MAGIC};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::{FaultEffect, On};
-use ringlog_engine::shard::internal::{InternalCall, InternalRequest, PartitionMarker};
-use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_engine::messages::ToShard;
+use ringlog_engine::messages::internal::{InternalCall, InternalRequest, PartitionMarker};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::encode_request;
 use ringlog_wire::protocol::metadata::MetadataRequest;

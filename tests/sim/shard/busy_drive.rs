@@ -9,7 +9,7 @@ use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::Op;
 use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit};
 use ringlog_engine::io::sim::{FaultEffect, On, World};
-use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_engine::messages::ToShard;
 use ringlog_wire::protocol::offsets::RollRequest;
 use ringlog_wire::protocol::produce::ProduceRequest;
 use ringlog_wire::protocol::topics::CreateRequest;

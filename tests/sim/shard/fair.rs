@@ -1,7 +1,7 @@
 //! One connection that floods a shard does not starve another, nor does a snapshot of its metrics.
 
-use ringlog_engine::shard::histograms::Stages;
-use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
+use ringlog_engine::messages::{ToDispatcher, ToShard};
+use ringlog_engine::metrics::histograms::Stages;
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::AckLevel;
 

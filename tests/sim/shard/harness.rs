@@ -14,14 +14,13 @@ use ringlog_engine::io::send_path::SendPath;
 use ringlog_engine::io::sim::{SimSocket, World};
 use ringlog_engine::log::datadir::META;
 use ringlog_engine::log::{LogConfig, Visibility};
-use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use ringlog_engine::shard::counters::Counters;
-use ringlog_engine::shard::downloads::DownloadLink;
-use ringlog_engine::shard::histograms::Stages;
-use ringlog_engine::shard::mailbox::{
-    PartitionSpec, ShardBox, ToDispatcher, ToShard, TopicSettings,
-};
-use ringlog_engine::shard::security::ShardSecurity;
+use ringlog_engine::messages::downloads::DownloadLink;
+use ringlog_engine::messages::login::ShardSecurity;
+use ringlog_engine::messages::{PartitionSpec, ShardBox, ToDispatcher, ToShard, TopicSettings};
+use ringlog_engine::metadata::catalogue;
+use ringlog_engine::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry};
+use ringlog_engine::metrics::counters::Counters;
+use ringlog_engine::metrics::histograms::Stages;
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
 use ringlog_engine::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
 use ringlog_wire::protocol::api::{Message, Request, ResponseHeader, encode_request};

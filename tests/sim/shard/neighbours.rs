@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use ringlog_engine::format::batch::{Codec, scan};
 use ringlog_engine::io::{Op, WriteHow};
-use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
+use ringlog_engine::messages::{ToDispatcher, ToShard};
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::fetch::FetchResponse;
 use ringlog_wire::protocol::offsets::ListOffsetsResponse;
@@ -248,7 +248,7 @@ fn a_stall_shows_in_the_histogram_and_the_log_names_its_cause() {
     let ((), lines) = log_capture::capture(tracing::Level::INFO, || {
         server.open_in(
             &Setup::default(),
-            ringlog_engine::shard::catalogue::handle(9, 1),
+            ringlog_engine::metadata::catalogue::handle(9, 1),
             &partition_dir(9),
         );
     });

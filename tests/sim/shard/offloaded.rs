@@ -4,7 +4,7 @@ use ringlog_engine::format::batch::{BatchHeader, Codec, TimestampType, scan, set
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_engine::format::reencode::Target;
-use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_engine::messages::ToShard;
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};

@@ -2,9 +2,9 @@
 
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::messages::{ToControl, ToDispatcher, ToShard};
 use ringlog_engine::policy::prealloc::Prealloc;
 use ringlog_engine::shard::JournalConfig;
-use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
 
 use super::SEED;
 use super::harness::{Setup, SimShard, batch, partition_dir};

@@ -6,8 +6,8 @@ use ringlog_engine::io::Errno;
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::{FaultEffect, On};
-use ringlog_engine::shard::catalogue;
-use ringlog_engine::shard::mailbox::{ToControl, ToDispatcher, ToShard};
+use ringlog_engine::messages::{ToControl, ToDispatcher, ToShard};
+use ringlog_engine::metadata::catalogue;
 use ringlog_wire::types::Micros;
 
 use super::SEED;

@@ -10,7 +10,7 @@ use ringlog_engine::format::batch::{
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::format::codec::{self, Workspace};
 use ringlog_engine::format::reencode::Target;
-use ringlog_engine::shard::mailbox::{ToShard, TopicSettings};
+use ringlog_engine::messages::{ToShard, TopicSettings};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::fetch::{FetchResponse, Isolation};

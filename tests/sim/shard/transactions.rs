@@ -4,8 +4,7 @@
 use ringlog_engine::format::batch::TimestampType::CreateTime;
 use ringlog_engine::format::batch::scan;
 use ringlog_engine::log::{Marker, Waiter};
-use ringlog_engine::shard::kafka::Caller;
-use ringlog_engine::shard::mailbox::{ToDispatcher, ToShard};
+use ringlog_engine::messages::{Caller, ToDispatcher, ToShard};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, Request, RequestHead, Response};
 use ringlog_wire::errors::ErrorCode;
@@ -178,7 +177,7 @@ fn a_temporary_failure_closes_the_connection_so_that_the_batches_come_again_in_o
                 let (to, error) = (question.caller.waiter, ErrorCode::KafkaStorageError);
                 scene.served.mail.send(ToShard::Reply {
                     to,
-                    result: Err(ringlog_engine::shard::internal::InternalError {
+                    result: Err(ringlog_engine::messages::internal::InternalError {
                         code: error,
                         why: "full".into(),
                     }),

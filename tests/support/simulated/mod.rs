@@ -27,8 +27,8 @@ use ringlog::server::control::{Phase, SimulatedCoordinator};
 use ringlog_engine::io::host::kernel::Version;
 use ringlog_engine::io::probe::DirFacts;
 use ringlog_engine::io::sim::World;
+use ringlog_engine::messages::ToControl;
 use ringlog_engine::shard::JournalConfig;
-use ringlog_engine::shard::mailbox::ToControl;
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::types::Micros;
 

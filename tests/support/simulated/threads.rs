@@ -17,16 +17,16 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use ringlog_engine::io::sim::{Prng, SimIo, World};
-use ringlog_engine::log::Partition;
-use ringlog_engine::shard::ShardConfig;
-use ringlog_engine::shard::catalogue::{Catalogue, PartitionEntry};
-use ringlog_engine::shard::counters::Counters;
-use ringlog_engine::shard::guard::Rights;
-use ringlog_engine::shard::mailbox::{
-    CompactionOrder, PartitionSpec, ShardBox, ToControl, ToDispatcher, ToShard, Waiter,
+use ringlog_engine::log::{Partition, Waiter};
+use ringlog_engine::messages::{
+    CallReply, CompactionOrder, PartitionSpec, ReturnAddress, ShardBox, ToControl, ToDispatcher,
+    ToShard,
 };
+use ringlog_engine::metadata::catalogue::{Catalogue, PartitionEntry};
+use ringlog_engine::metadata::rights::Rights;
+use ringlog_engine::metrics::counters::Counters;
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
-use ringlog_engine::shard::{CallReply, DriveSetup, ReturnAddress};
+use ringlog_engine::shard::{DriveSetup, ShardConfig};
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::types::{Micros, ShardId};
 

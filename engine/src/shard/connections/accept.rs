@@ -7,8 +7,8 @@ use super::protocol::Protocol;
 use super::transport::Transport;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
-use crate::shard::label::{Label, Listener};
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::event_loop::label::{Label, Listener};
 use crate::types::Micros;
 
 /// A connection that has sent nothing this long after its accept may be evicted.

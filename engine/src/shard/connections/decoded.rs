@@ -5,7 +5,7 @@
 //! Nor must it block a fetch whose records are there. So while long polls hold all the memory, a
 //! fetch may *overdraw* it, and is then answered at once, with or without records.
 
-use crate::shard::ShardLimits;
+use crate::shard::config::ShardLimits;
 use crate::types::Micros;
 
 /// An overdraft that has found no records is repeated no sooner, or idle consumers would spin.

@@ -5,10 +5,10 @@ use super::tls::{HandshakeResult, TlsPhase};
 use super::{Connections, find};
 use crate::io::Io;
 use crate::io::op::Waker;
+use crate::messages::login::{CurrentTls, ListenerSecurity, LoginJobs, ShardSecurity};
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
-use crate::shard::label::Listener;
-use crate::shard::security::{CurrentTls, ListenerSecurity, LoginJobs, ShardSecurity};
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::event_loop::label::Listener;
 
 pub(super) struct Handshakes {
     config: CurrentTls,

@@ -11,6 +11,7 @@
 
 pub(super) mod kafka;
 pub(super) mod queue;
+pub(super) mod queued_fetch;
 pub(super) mod receive_buffer;
 pub(super) mod refill;
 pub(super) mod transport;
@@ -33,23 +34,22 @@ mod tls;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::brokers::cluster::Cluster;
+use super::cold_reads::read_ahead::ReadAheadState;
+use super::config::ShardLimits;
 use super::context::Context;
-use super::error::RequestError;
-use super::ids::{ConnId, RequestId};
-use super::label::Label;
-use super::queued_fetch::QueuedFetch;
-use super::read_ahead::ReadAheadState;
-use super::response::Response;
+use super::event_loop::ids::{ConnId, RequestId};
+use super::event_loop::label::Label;
 use super::response::produce::{ProduceReply, SpareReplies};
-use super::{ShardLimits, refusals};
+use super::response::{Response, refusals};
 use crate::access::Identity;
 use crate::io::op::Waker;
 use crate::io::prefetch::prefetch;
 use crate::io::{FileId, Io, Op};
 use crate::log::{AppendError, Waiter};
+use crate::messages::login::ShardSecurity;
+use crate::metadata::cluster::Cluster;
 use crate::protocol::api::RequestHeader;
-use crate::shard::security::ShardSecurity;
+use crate::request_error::RequestError;
 use crate::throttle::LogThrottle;
 use crate::types::Micros;
 pub(super) use connection::AdmissionState;
@@ -61,6 +61,7 @@ use kafka::KafkaProtocol;
 use login::PendingLogins;
 use protocol::Protocol;
 use queue::RequestState;
+use queued_fetch::QueuedFetch;
 use stalled::Shortage;
 use transport::Transport;
 

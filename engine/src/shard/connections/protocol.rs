@@ -10,7 +10,7 @@ use crate::protocol::api::{Api, RequestHeader, ResponseHeader, encode_response};
 use crate::protocol::error::encode_error;
 use crate::protocol::frame::{Scan, scan_request};
 use crate::protocol::produce::response_frame;
-use crate::shard::ShardLimits;
+use crate::shard::config::ShardLimits;
 use crate::shard::response::{Encoding, Response};
 
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use super::decoded::{Cost, DecodedBytes};
+use super::queued_fetch::QueuedFetch;
 use crate::deque::pop_front_if;
 use crate::io::prefetch::prefetch_front;
 use crate::protocol::api::RequestHeader;
-use crate::shard::queued_fetch::QueuedFetch;
 use crate::shard::response::Response;
 use crate::types::{Micros, WallMs};
 

@@ -10,10 +10,10 @@ use super::verification::VerificationState;
 use super::{Connections, find};
 use crate::io::buffers::Slice;
 use crate::io::{Completion, Io, Op};
-use crate::shard::ShardLimits;
+use crate::shard::config::ShardLimits;
 use crate::shard::context::Context;
-use crate::shard::ids::{ConnId, RequestId};
-use crate::shard::label::Label;
+use crate::shard::event_loop::ids::{ConnId, RequestId};
+use crate::shard::event_loop::label::Label;
 use crate::shard::work::{Continuation, cost};
 
 /// A receive for the rest of a frame asks the budget from this many bytes on. It seldom gets more

@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 
 use crate::io::buffers::{CLASS_BYTES, DIRECT_BLOCK, Pool, Slice, Window, blocks_around};
 use crate::io::{Io, Op};
-use crate::shard::ColdReads;
+use crate::shard::config::ColdReads;
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
+use crate::shard::event_loop::ids::ConnId;
 use crate::shard::response::{Piece, UnreadRange};
 
 /// The most bytes that are read for one send. They may exceed the pool's limit, because a response

@@ -4,8 +4,8 @@ use super::{Connections, find};
 use crate::io::buffers::Window;
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
-use crate::shard::label::Label;
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::event_loop::label::Label;
 
 /// A response that was cut off at `pos` of a file. Its connection is closed.
 pub(crate) struct TruncatedSend {

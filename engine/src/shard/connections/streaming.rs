@@ -10,7 +10,7 @@ use super::decoded::Cost;
 use super::framing::NextFrame;
 use crate::io::buffers::{CLASS_BYTES, Window};
 use crate::protocol::frame::PREFIX;
-use crate::shard::ShardLimits;
+use crate::shard::config::ShardLimits;
 
 /// A request up to this size is buffered whole, which takes fewer allocations. Java's and
 /// librdkafka's requests are that small by default.

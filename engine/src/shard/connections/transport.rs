@@ -15,10 +15,10 @@ use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::prefetch::prefetch_front;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
 use crate::log::SharedFile;
+use crate::messages::login::CertificateName;
 use crate::shard::context::Context;
-use crate::shard::ids::ConnId;
+use crate::shard::event_loop::ids::ConnId;
 use crate::shard::response::Piece;
-use crate::shard::security::CertificateName;
 use crate::shard::work::{Continuation, WorkBudget, cost};
 use crate::types::Micros;
 

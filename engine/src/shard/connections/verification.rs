@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use ringlog_kafka::Code;
 
-use crate::shard::guard::Rights;
+use crate::metadata::rights::Rights;
 use crate::types::Handle;
 
 /// The transaction that a Produce request names for its batches.

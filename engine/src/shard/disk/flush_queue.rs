@@ -7,8 +7,8 @@ use crate::io::{Io, Op};
 use crate::log::{LocalTag, Waiter};
 use crate::policy::route::Route;
 use crate::shard::event_loop::EventLoop;
-use crate::shard::ids::{RequestId, is_internal};
-use crate::shard::label::Label;
+use crate::shard::event_loop::ids::{RequestId, is_internal};
+use crate::shard::event_loop::label::Label;
 
 /// An operation that the log in `slot` has planned, and that is not submitted yet.
 #[derive(Debug)]
@@ -126,7 +126,8 @@ impl FlushQueue {
 mod tests {
     use super::*;
     use crate::io::FileId;
-    use crate::shard::ids::{ConnId, marker_waiter};
+    use crate::shard::event_loop::ids::ConnId;
+    use crate::shard::event_loop::ids::marker_waiter;
 
     fn queue(clients: &[(usize, u32)]) -> FlushQueue {
         let mut queue = FlushQueue::default();

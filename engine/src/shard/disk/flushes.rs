@@ -26,9 +26,9 @@ use std::collections::VecDeque;
 
 use super::flush_queue::{Client, FlushQueue, LogOp};
 use crate::io::{Errno, FileId, Io, Op};
+use crate::metrics::ShardMetrics;
 use crate::shard::event_loop::EventLoop;
-use crate::shard::label::Label;
-use crate::shard::metrics::ShardMetrics;
+use crate::shard::event_loop::label::Label;
 use crate::types::Micros;
 
 /// From this many concurrent flushes on, a syncfs may pay off: all kernel workers are busy, and

@@ -4,7 +4,7 @@
 use crate::io::{Io, Op};
 use crate::log::SharedFile;
 use crate::shard::event_loop::EventLoop;
-use crate::shard::label::Label;
+use crate::shard::event_loop::label::Label;
 use crate::types::Micros;
 
 /// The last reader may let go after an iteration's check, so an idle shard checks again.

@@ -31,11 +31,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::event_loop::EventLoop;
-use super::ids::ConnId;
-use super::metrics::ShardMetrics;
+use super::event_loop::ids::ConnId;
 use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL, QUANTUM_BYTES};
 use crate::io::{Errno, FileId, Io, Op, WriteHow};
 use crate::log::{Partition, SharedFile};
+use crate::metrics::ShardMetrics;
 use crate::policy::route::Route;
 use crate::types::{Handle, Micros};
 use admission::AppendAdmission;

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::io::drive_budget::{DriveBudget, DrivePermit};
+use crate::metrics::ShardMetrics;
 use crate::policy::admit;
-use crate::shard::metrics::ShardMetrics;
 use crate::types::Micros;
 
 /// This many bytes in flight saturate a fast drive.

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use super::flush_queue::LogOp;
 use crate::io::{Errno, FileId, Io, Op};
 use crate::shard::event_loop::EventLoop;
-use crate::shard::label::Label;
+use crate::shard::event_loop::label::Label;
 use crate::types::Micros;
 
 /// Flushes wait at most this long for logs that are still working.

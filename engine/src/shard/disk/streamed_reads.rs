@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crate::io::drive_budget::{DriveBudget, DrivePermit};
 use crate::io::{Io, Op};
 use crate::shard::event_loop::EventLoop;
-use crate::shard::ids::ConnId;
-use crate::shard::label::Label;
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::event_loop::label::Label;
 
 #[derive(Default)]
 pub(super) struct StreamedReads {

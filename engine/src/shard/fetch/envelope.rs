@@ -9,9 +9,9 @@ use crate::log::View;
 use crate::protocol::error::ErrorBody;
 use crate::protocol::fetch::{FRAME_HEAD, FetchPart, PART_HEAD, PartHead, frame_head, part_head};
 use crate::protocol::frame::FRAME_BYTES_CEILING;
-use crate::shard::error::RequestError;
+use crate::request_error::RequestError;
+use crate::shard::connections::queued_fetch::FetchProtocol;
 use crate::shard::partitions::watchers::LogOffsets;
-use crate::shard::queued_fetch::FetchProtocol;
 use crate::shard::response::Response;
 use crate::types::Handle;
 

@@ -9,10 +9,10 @@ use crate::log::{
     AbortedList, AbortedLookup, CommittedLookup, Located, LookupStep, LostIndex, OffsetLookup,
     Partition, TimeLookup, TimeProgress,
 };
-use crate::shard::ColdReads;
+use crate::request_error::RequestError;
+use crate::shard::config::ColdReads;
 use crate::shard::context::Context;
-use crate::shard::error::RequestError;
-use crate::shard::label::Label;
+use crate::shard::event_loop::label::Label;
 use crate::shard::work::cost;
 use crate::throttle::log_seldom;
 

@@ -10,7 +10,6 @@
 //! | `source.rs`     | chooses where the records come from, and loads cold ones   |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
-//! | `disk_reads.rs` | schedules those loads within the drive's budget           |
 //! | `kafka/`        | Kafka's envelope and fetch sessions                        |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
 //! | `search.rs`     | searches for an offset, or for aborted transactions        |
@@ -22,7 +21,6 @@
 pub(super) mod remote;
 pub(super) mod search;
 
-mod disk_reads;
 mod envelope;
 mod kafka;
 mod locate;
@@ -40,19 +38,19 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::task::Poll;
 
-use super::ShardRefs;
+use super::cold_reads::loads::DiskReads;
 use super::connections::Connections;
 use super::connections::queue::RequestState;
-use super::downloads::DownloadLink;
-use super::error::RequestError;
-use super::ids::{ConnId, RequestId};
-use super::label::Label;
-use super::queued_fetch::QueuedFetch;
+use super::connections::queued_fetch::QueuedFetch;
+use super::event_loop::ids::{ConnId, RequestId};
+use super::event_loop::label::Label;
+use super::refs::ShardRefs;
 use super::response::Response;
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
+use crate::messages::downloads::DownloadLink;
 use crate::protocol::api::RequestHeader;
+use crate::request_error::RequestError;
 use crate::types::{Handle, Micros};
-use disk_reads::DiskReads;
 use kafka::session_cache::SessionCache;
 use remote::cache::ChunkCache;
 use request::{Fetch, Phase};

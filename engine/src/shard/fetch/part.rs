@@ -2,7 +2,7 @@
 
 use crate::io::buffers::SharedSlice;
 use crate::log::FileRange;
-use crate::shard::error::RequestError;
+use crate::request_error::RequestError;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::Handle;
 

@@ -6,7 +6,6 @@ use std::ops::Range;
 use std::task::{Poll, ready};
 
 use super::Fetches;
-use super::disk_reads::{LoadError, STEP_BYTES};
 use super::locate::HOLD_TIMEOUT;
 use super::part::Source;
 use super::request::{Fetch, Phase};
@@ -15,11 +14,13 @@ use super::tasks::Task;
 use crate::io::buffers::{SharedSlice, Window};
 use crate::io::send_path::SendPath;
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
-use crate::shard::histograms::Stage;
-use crate::shard::label::Label;
+use crate::metrics::histograms::Stage;
+use crate::shard::cold_reads::loads::{LoadError, STEP_BYTES};
+use crate::shard::config::ColdReads;
+use crate::shard::event_loop::label::Label;
+use crate::shard::refs::ShardRefs;
 use crate::shard::response::{Piece, Response, UnreadRange};
 use crate::shard::work::cost;
-use crate::shard::{ColdReads, ShardRefs};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 

@@ -5,7 +5,7 @@ use super::Fetches;
 use super::request::Fetch;
 use super::tasks::Task;
 use crate::io::Io;
-use crate::shard::ShardRefs;
+use crate::shard::refs::ShardRefs;
 use crate::shard::response::Response;
 
 impl Fetches {

@@ -13,7 +13,6 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use super::Fetches;
-use super::disk_reads::{LoadError, RangePart, load_bytes_max};
 use super::part::{PartResult, Source};
 use super::remote::cache::ChunkCache;
 use super::request::{Fetch, Phase};
@@ -21,9 +20,13 @@ use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
 use crate::log::{FileRange, SharedFile};
+use crate::shard::cold_reads::loads::{LoadError, RangePart, load_bytes_max};
+use crate::shard::cold_reads::read_ahead::{
+    LOOKUP_BYTES, ReadAheadLimits, SentRange, needed_around,
+};
+use crate::shard::config::ColdReads;
 use crate::shard::connections::refill::REFILL_BYTES;
-use crate::shard::read_ahead::{LOOKUP_BYTES, ReadAheadLimits, SentRange, needed_around};
-use crate::shard::{ColdReads, ShardRefs};
+use crate::shard::refs::ShardRefs;
 use crate::types::Micros;
 
 /// A range this short at the end of a log was just written, and is assumed to be cached.

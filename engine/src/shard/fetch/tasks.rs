@@ -133,8 +133,11 @@ impl Tasks {
 mod tests {
     use super::*;
     use crate::log::View;
-    use crate::shard::ids::{ConnId, RequestId};
-    use crate::shard::queued_fetch::{FetchProtocol, FetchSpec, QueuedFetch};
+    use crate::shard::connections::queued_fetch::FetchProtocol;
+    use crate::shard::connections::queued_fetch::FetchSpec;
+    use crate::shard::connections::queued_fetch::QueuedFetch;
+    use crate::shard::event_loop::ids::ConnId;
+    use crate::shard::event_loop::ids::RequestId;
 
     #[test]
     fn deadlines_of_fetches_that_ended_early_are_swept_out() {

@@ -15,8 +15,8 @@ use super::request::{Fetch, Phase};
 use super::tasks::Task;
 use crate::io::{Completion, Io};
 use crate::protocol::fetch::FetchPart;
-use crate::shard::ShardRefs;
 use crate::shard::partitions::watchers::{Watch, Watcher};
+use crate::shard::refs::ShardRefs;
 
 impl Fetches {
     /// Handles the watchers that have fired. Each waiting fetch is polled once, after all of them.

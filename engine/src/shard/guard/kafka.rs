@@ -5,11 +5,11 @@ use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{Code, ParsedRequest, Request, Response};
 
 use super::access::access_failure;
-use super::rights::Rights;
 use crate::access::Operation::{
     Alter, ClusterAction, Delete, Describe, DescribeConfigs, Read, Write,
 };
 use crate::access::Resource;
+use crate::metadata::rights::Rights;
 
 /// Returns `None` if the right is granted, and otherwise makes a response with the error.
 macro_rules! unless {

@@ -2,7 +2,6 @@
 //!
 //! | File        | Purpose                                                       |
 //! |-------------|---------------------------------------------------------------|
-//! | `rights.rs` | the rights of one client, and its cached verdicts on topics   |
 //! | `native.rs` | the right that each native request needs                      |
 //! | `kafka.rs`  | the right that each Kafka request needs                       |
 //! | `access.rs` | the error responses of requests about users and ACLs          |
@@ -16,14 +15,11 @@ pub mod kafka;
 
 pub(super) mod native;
 
-mod rights;
-
 use std::sync::Arc;
 
-use super::ids::ConnId;
+use super::event_loop::ids::ConnId;
 use crate::access::{AccessRules, Identity};
-
-pub use rights::{Denied, Rights};
+use crate::metadata::rights::Rights;
 
 /// The rights of a shard's connections.
 #[derive(Default)]

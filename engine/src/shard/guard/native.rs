@@ -1,8 +1,9 @@
 //! The right that each native request needs: that of its twin in Kafka's protocol.
 
-use super::rights::Rights;
 use crate::access::Operation::{Alter, AlterConfigs, Delete, Describe, Read, Write};
 use crate::access::Resource;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
 use crate::protocol::aborted::AbortedRequest;
 use crate::protocol::api::Api;
 use crate::protocol::epochs::EpochEndRequest;
@@ -14,8 +15,7 @@ use crate::protocol::topics::{
     AddPartitionsRequest, AlterRequest, CreateRequest, DeleteRequest, DescribeRequest,
 };
 use crate::protocol::transactions::EndTransactionRequest;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::error::{RequestError, parse};
+use crate::request_error::{RequestError, parse};
 
 /// Authorizes a request before its handler sees it.
 pub(in crate::shard) fn check(

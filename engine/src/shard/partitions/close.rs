@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::watchers::Watchers;
 use super::{Closing, LogEvents, OpenPartition, Partitions, handle_index};
 use crate::io::{Errno, Io, Outcome};
+use crate::messages::{Closed, ToControl};
 use crate::shard::context::Context;
-use crate::shard::mailbox::{Closed, ToControl};
 use crate::types::{Handle, Micros};
 
 /// Most partitions that a shutdown closes concurrently, file descriptors permitting.

@@ -14,8 +14,8 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io};
 use crate::log::ClosedSegments;
+use crate::messages::{CompactionOrder, LogToCompact};
 use crate::shard::context::Context;
-use crate::shard::mailbox::{CompactionOrder, LogToCompact};
 use crate::types::{Handle, Offset};
 
 impl Partitions {

@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 
 use crate::format::name::TOPIC_NAME_LEN_MAX;
 use crate::log::{FirstBatch, Partition};
-use crate::shard::mailbox::PartitionSpec;
+use crate::messages::PartitionSpec;
 use crate::types::Micros;
 
 /// The maximum number of batches in a shard. The oldest is evicted first, and sequence 0 last.

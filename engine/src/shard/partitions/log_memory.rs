@@ -8,9 +8,9 @@ use super::totals::{Totals, TotalsRefresh};
 use crate::errors::ErrorCode;
 use crate::format::batch::scan;
 use crate::log::{FirstBatch, Partition};
-use crate::shard::ShardLimits;
-use crate::shard::error::RequestError;
-use crate::shard::metrics::ShardMetrics;
+use crate::metrics::ShardMetrics;
+use crate::request_error::RequestError;
+use crate::shard::config::ShardLimits;
 use crate::types::{Micros, WallMs};
 
 /// The totals are checked as often as indexes that grow this fast would reach their bound.

@@ -3,7 +3,6 @@
 //! Other parts reach a partition through [`Partitions::with`], which schedules its log if that has
 //! work afterwards. This part calls no other: it reports through [`LogEvents`].
 
-pub mod traffic;
 pub(crate) mod watchers;
 
 mod close;
@@ -27,16 +26,16 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::ShardLimits;
-use super::catalogue::{Owner, handle_index};
+use super::config::ShardLimits;
 use super::context::Context;
-use super::counters::Counters;
-use super::error::RequestError;
-use super::mailbox::{Closed, Recovered, TopicSettings};
 use crate::errors::ErrorCode;
 use crate::io::{FileId, Io};
 use crate::log::{LogAck, OpSink, Partition, PartitionState, Waiter};
+use crate::messages::{Closed, Recovered, TopicSettings};
+use crate::metadata::catalogue::{Owner, handle_index};
+use crate::metrics::counters::Counters;
 use crate::protocol::error::Detail;
+use crate::request_error::RequestError;
 use crate::types::{Handle, Micros, Offset};
 use close::Stopping;
 use early_batches::EarlyBatches;

@@ -10,9 +10,9 @@ use super::{LogEvents, Partitions, handle_index};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::log::{OpenError, OpenReport, Partition, PartitionState};
-use crate::shard::catalogue::Catalogue;
+use crate::messages::{PartitionSpec, Recovered, RecoveredLog, ToControl};
+use crate::metadata::catalogue::Catalogue;
 use crate::shard::context::Context;
-use crate::shard::mailbox::{PartitionSpec, Recovered, RecoveredLog, ToControl};
 use crate::types::{Handle, Micros};
 
 /// Kafka's `log.initial.task.delay.ms`.

@@ -7,17 +7,17 @@ use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 use super::journal::JournalLink;
 use super::reopen::Reopen;
-use super::traffic::Traffic;
 use super::{Closing, NOBODY};
 use crate::io::prefetch::prefetch;
 use crate::io::{Errno, Io, Op, Outcome};
 use crate::log::{
     AppendRefusal, CopiedEnd, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix,
 };
-use crate::shard::catalogue::{Marks, MarksNow, STATE_POISONED};
+use crate::messages::{PartitionSpec, ToControl, TopicSettings};
+use crate::metadata::catalogue::{Marks, MarksNow, STATE_POISONED};
+use crate::metadata::traffic::Traffic;
 use crate::shard::context::Context;
 use crate::shard::disk::OpOwner;
-use crate::shard::mailbox::{PartitionSpec, ToControl, TopicSettings};
 use crate::types::{Handle, Micros, Offset};
 
 /// Each partition warns at most this often of records older than `retention.ms`.
@@ -480,7 +480,7 @@ impl OpenPartition {
     }
 }
 
-/// The index of a state in [`STATE_NAMES`](crate::shard::catalogue::STATE_NAMES).
+/// The index of a state in [`STATE_NAMES`](crate::metadata::catalogue::STATE_NAMES).
 fn state_mark(state: &PartitionState) -> i64 {
     match state {
         PartitionState::Open => 0,

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::shard::mailbox::{PartitionSpec, RecoveredLog};
+use crate::messages::{PartitionSpec, RecoveredLog};
 
 const THREADS_MAX: usize = 8;
 /// The memory and the descriptors that one thread may take from its idle shard.

@@ -8,9 +8,9 @@ use super::{LogEvents, OpenPartition, Partitions};
 use crate::io::drive_budget::QUANTUM_BYTES;
 use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{LocalTag, PartitionState};
+use crate::messages::ToControl;
 use crate::shard::context::Context;
 use crate::shard::disk::{LogOp, is_flush};
-use crate::shard::mailbox::ToControl;
 use crate::shard::work::{WorkBudget, cost};
 use crate::types::Micros;
 

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::Slots;
 use crate::log::{LogCounters, Partition, RouteCounts};
-use crate::shard::counters::Counters;
+use crate::metrics::counters::Counters;
 
 /// The most partitions that one step of a refresh visits. Each costs several cache misses.
 const REFRESH_SLICE: usize = 32;

@@ -8,13 +8,13 @@ use std::time::Duration;
 use super::log_memory::PRODUCER_SILENCE_MS;
 use super::{Closing, NOBODY, OpenPartition, Partitions};
 use crate::log::{LogAck, PartitionState, SegmentPrefix};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::ids::is_internal;
-use crate::shard::lease::LeaseGate;
-use crate::shard::upload::{
+use crate::messages::lease::LeaseGate;
+use crate::messages::upload::{
     ClosedLog, CopiedOffsets, CutSignal, LogCut, LogOrder, LogView, UnwrittenRange, UploadOrder,
     WrittenTick,
 };
+use crate::metadata::catalogue::Catalogue;
+use crate::shard::event_loop::ids::is_internal;
 use crate::types::{AckLevel, Handle, Micros, Offset, WallMs};
 
 /// What a shard remembers of the upload thread.

@@ -3,14 +3,14 @@
 
 use crate::errors::ErrorCode;
 use crate::log::LogAck;
+use crate::metrics::ShardMetrics;
+use crate::metrics::histograms::Stage;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
+use crate::request_error::RequestError;
 use crate::shard::connections::queue::RequestState;
-use crate::shard::error::RequestError;
-use crate::shard::histograms::Stage;
-use crate::shard::metrics::ShardMetrics;
-use crate::shard::refusals::{code_of_failure, reason_of_failure};
 use crate::shard::response::Response;
+use crate::shard::response::refusals::{code_of_failure, reason_of_failure};
 use crate::types::Offset;
 
 #[inline(always)]

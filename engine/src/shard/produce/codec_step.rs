@@ -13,8 +13,8 @@ use crate::format::validate::{BatchLimits, Depth};
 use crate::io::Io;
 use crate::io::buffers::{Pool, Slice};
 use crate::log::Summaries;
+use crate::request_error::RequestError;
 use crate::shard::context::Context;
-use crate::shard::error::RequestError;
 use crate::shard::partitions::OpenPartition;
 use crate::shard::work::{Codecs, OffloadJob, cost};
 

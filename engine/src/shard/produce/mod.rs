@@ -5,6 +5,7 @@
 //! patched, unless the topic stores another codec: see [`validation`].
 
 pub(super) mod acked;
+pub(super) mod remote_acks;
 pub(super) mod request;
 
 mod appender;
@@ -12,21 +13,21 @@ mod codec_step;
 mod takeover;
 mod validation;
 
+use super::config::ShardConfig;
 use super::context::Context;
-use super::counters::RefusedFor;
-use super::error::RequestError;
-use super::histograms::Stage;
-use super::ids::is_internal;
-use super::mailbox::TopicSettings;
+use super::event_loop::ids::is_internal;
 use super::partitions::{OpenPartition, Partitions};
-use super::response::Response;
+use super::response::{Response, refusals};
 use super::work::{Codecs, cost};
-use super::{ShardConfig, refusals};
 use crate::format::validate::BatchLimits;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::log::{AppendBatches, BatchSummary, Summaries, Waiter};
+use crate::messages::TopicSettings;
+use crate::metrics::counters::RefusedFor;
+use crate::metrics::histograms::Stage;
 use crate::protocol::produce::ProduceResponse;
+use crate::request_error::RequestError;
 use crate::types::{AckLevel, Handle, WallMs};
 use appender::{Appender, Delay};
 use codec_step::{CodecOutcome, CodecStep, ValidBatches, needs_codec};

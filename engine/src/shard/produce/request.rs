@@ -7,16 +7,17 @@ use crate::errors::ErrorCode;
 use crate::format::batch::{ATTRIBUTES, Attributes};
 use crate::io::Io;
 use crate::io::buffers::Slice;
+use crate::metrics::counters::RefusedFor;
 use crate::protocol::api::{BODY_AT, Message, RequestHeader};
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest};
+use crate::request_error::RequestError;
+use crate::shard::Parts;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::connections::verification::TransactionClaim;
-use crate::shard::counters::RefusedFor;
-use crate::shard::error::RequestError;
-use crate::shard::ids::ConnId;
-use crate::shard::transactions::verify::{PartitionBatches, Verification, verify};
+use crate::shard::coordinator::verify::{PartitionBatches, Verification, verify};
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::refs::ShardRefs;
 use crate::shard::work::Continuation;
-use crate::shard::{Parts, ShardRefs};
 use crate::types::{AckLevel, Handle};
 
 pub(in crate::shard) const NEEDS_ACK: &str =

@@ -6,8 +6,8 @@ use crate::format::batch::{self, TimestampType, claimed_len};
 use crate::format::reencode::Target;
 use crate::format::validate::{self, BatchLimits, Checked, Scratch, check_produce};
 use crate::log::{BatchSummary, Summaries};
-use crate::shard::error::RequestError;
-use crate::shard::refusals;
+use crate::request_error::RequestError;
+use crate::shard::response::refusals;
 use crate::shard::work::Codecs;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -7,9 +7,9 @@
 
 use ringlog_kafka::{Code, RequestHead, Response};
 
+use crate::metadata::named::code;
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
-use crate::shard::brokers::named::code;
-use crate::shard::error::RequestError;
+use crate::request_error::RequestError;
 
 #[derive(Debug)]
 pub(in crate::shard) struct Gather {

@@ -3,14 +3,15 @@
 
 pub(super) mod gather;
 pub(super) mod produce;
+pub(super) mod refusals;
 
-use super::error::RequestError;
 use crate::errors::ErrorCode;
 use crate::io::buffers::SharedSlice;
 use crate::log::SharedFile;
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
+use crate::request_error::RequestError;
 use crate::types::Micros;
 use gather::Gather;
 use produce::ProduceReply;

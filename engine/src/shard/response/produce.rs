@@ -9,7 +9,7 @@ use super::gather::kafka_code;
 use crate::io::prefetch::prefetch;
 use crate::protocol::error::MESSAGE_BYTES_MAX;
 use crate::protocol::produce::ProduceResponse;
-use crate::shard::error::RequestError;
+use crate::request_error::RequestError;
 use crate::types::Micros;
 
 #[derive(Debug)]

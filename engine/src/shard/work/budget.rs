@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use crate::shard::ids::ConnId;
+use crate::shard::event_loop::ids::ConnId;
 
 /// A durable append passes three iterations, and should lose under a millisecond in them.
 pub const QUOTA_NS: u64 = 250_000;

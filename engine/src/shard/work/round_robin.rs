@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::collections::hash_map::{Entry, HashMap};
 
-use crate::shard::ids::ConnId;
+use crate::shard::event_loop::ids::ConnId;
 
 #[derive(Debug)]
 pub(in crate::shard) struct RoundRobin<T> {

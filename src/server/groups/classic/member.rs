@@ -4,9 +4,9 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::{JoinGroupRequestProtocol, JoinGroupResponse, SyncGroupResponse};
 use ringlog_kafka::stored::StoredMember;
 
+use crate::messages::Caller;
+use crate::messages::groups_mailbox::{allocated, string_bytes, vec_bytes};
 use crate::server::groups::round::{MonotonicMs, Round};
-use crate::shard::groups_mailbox::{allocated, string_bytes, vec_bytes};
-use crate::shard::kafka::Caller;
 
 #[derive(Default)]
 pub(super) struct Member {

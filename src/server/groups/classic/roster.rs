@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::member::Member;
+use crate::messages::groups_mailbox::{allocated, string_bytes};
 use crate::server::groups::budget::btree_bytes;
 use crate::server::groups::round::MonotonicMs;
-use crate::shard::groups_mailbox::{allocated, string_bytes};
 
 #[derive(Default)]
 pub(super) struct ClassicRoster {

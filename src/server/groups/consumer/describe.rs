@@ -8,8 +8,8 @@ use super::group::ConsumerGroup;
 use super::member::Member;
 use super::partitions::{PartitionId, to_assignment};
 use crate::access::{Operation::Describe, Resource};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::Rights;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
 
 /// The `member_type` of a member that uses the consumer protocol.
 const CONSUMER_MEMBER: i8 = 1;

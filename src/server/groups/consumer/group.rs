@@ -20,10 +20,10 @@ use super::member::{AWAY_EPOCH, CommitFence, pattern_of};
 use super::partitions::{PartitionId, from_assignment, stored_bytes_max, to_assignment};
 use super::roster::{PARTITION_BYTES, Roster};
 use super::subscriptions::Resolver;
+use crate::messages::groups_mailbox::{allocated, string_bytes};
+use crate::metadata::catalogue::Catalogue;
 use crate::server::groups::budget::{ADVICE, TooLarge, btree_bytes};
 use crate::server::groups::round::{MonotonicMs, Round};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{allocated, string_bytes};
 use crate::throttle::log_seldom;
 use crate::types::WallMs;
 

@@ -12,9 +12,9 @@ use super::member::{AWAY_EPOCH, JOIN_EPOCH, Report};
 use super::patterns::PatternCache;
 use crate::access::{Operation, Resource};
 use crate::format::random;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::{Denied, Rights};
 use crate::server::groups::budget::{MemberRoom, NAME_BYTES_MAX};
-use crate::shard::catalogue::Catalogue;
-use crate::shard::guard::{Denied, Rights};
 
 /// `--group-session-timeout` and `--group-heartbeat-interval`.
 #[derive(Copy, Clone)]

@@ -10,11 +10,11 @@ use ringlog_kafka::stored_consumers::{StoredAssignment, StoredConsumer};
 use ringlog_kafka::{Code, TopicId};
 
 use super::partitions::{self, Grant, PartitionId, find, listed};
+use crate::messages::groups_mailbox::{string_bytes, vec_bytes};
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::rights::Rights;
 use crate::server::pattern;
 use crate::server::state_store::MonotonicMs;
-use crate::shard::catalogue::Catalogue;
-use crate::shard::groups_mailbox::{string_bytes, vec_bytes};
-use crate::shard::guard::Rights;
 
 pub(super) const JOIN_EPOCH: i32 = 0;
 /// A static member leaves with this epoch, and keeps its partitions for its successor.

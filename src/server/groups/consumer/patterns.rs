@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use ringlog_kafka::TopicId;
 
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
 use crate::server::groups::budget::btree_entry_bytes;
 use crate::server::pattern;
-use crate::shard::catalogue::{Catalogue, TopicEntry};
 
 /// For about this long, one heartbeat may keep all other requests waiting.
 const SLICE: Duration = Duration::from_millis(100);

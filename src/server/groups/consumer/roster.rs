@@ -6,10 +6,10 @@ use std::rc::Rc;
 
 use super::member::{Holders, Member, settings_bytes};
 use super::partitions::{Grant, PartitionId};
+use crate::messages::groups_mailbox::allocated;
+use crate::metadata::rights::Rights;
 use crate::server::groups::budget::{btree_bytes, btree_entry_bytes};
 use crate::server::state_store::MonotonicMs;
-use crate::shard::groups_mailbox::allocated;
-use crate::shard::guard::Rights;
 
 /// The size of a member's entries in the three maps.
 const ENTRIES_BYTES: usize = size_of::<(Rc<str>, Box<Member>)>()

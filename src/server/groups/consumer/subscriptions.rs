@@ -9,9 +9,9 @@ use super::assignor::{TopicPool, VISITS_MAX};
 use super::member::Member;
 use super::patterns::PatternCache;
 use crate::access::{Operation::Describe, Resource};
+use crate::metadata::catalogue::{Catalogue, TopicEntry};
+use crate::metadata::rights::Rights;
 use crate::server::groups::budget::TooLarge;
-use crate::shard::catalogue::{Catalogue, TopicEntry};
-use crate::shard::guard::Rights;
 
 /// The ids and partition counts of topics, sorted.
 type TopicList = Vec<(TopicId, i32)>;

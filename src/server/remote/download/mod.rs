@@ -19,10 +19,11 @@ use crate::format::checksum::crc32c;
 use crate::format::remote::ChunkTable;
 use crate::io::process::affinity;
 use crate::log::datadir::REMOTE_CACHE_DIR;
+use crate::messages::chunk_index::ChunkIndex;
+use crate::messages::downloads::{Download, DownloadLink, DownloadOrder, Downloaded};
 use crate::server::config::ServerConfig;
 use crate::server::config::remote::RemoteConfig;
 use crate::server::error::RunError;
-use crate::shard::downloads::{ChunkIndex, Download, DownloadLink, DownloadOrder, Downloaded};
 use crate::throttle::log_seldom;
 
 /// Threads that check and write chunks, and resolve the store's name.

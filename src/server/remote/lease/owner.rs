@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use super::{GRACE_PART, RENEWALS};
 use crate::format::remote::LeaseState;
-use crate::shard::lease::Attendance;
+use crate::messages::lease::Attendance;
 use crate::types::Micros;
 
 /// The owner gives up this part (1/n) of each lease, because two clocks differ in their rates.

@@ -17,14 +17,14 @@ use tokio::sync::oneshot;
 use super::owner::{LeaseStatus, LeaseTerms, OwnerLease, RollCall};
 use super::{read, replace};
 use crate::format::remote::{Lease, LeaseState};
+use crate::messages::lease::{Attendance, LeaseGate};
+use crate::messages::{ShardBox, ToDispatcher};
 use crate::server::remote::commit::has_test_write;
 use crate::server::remote::host::{host, sleep, timeout};
 use crate::server::remote::socket::RoleSocket;
 use crate::server::remote::status::RemoteMonitor;
 use crate::server::remote::step_down::step_down;
 use crate::server::remote::store::{ETag, Store, StoreError, StoreErrorKind};
-use crate::shard::lease::{Attendance, LeaseGate};
-use crate::shard::mailbox::{ShardBox, ToDispatcher};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::owner::{OwnerLease, RollCall};
 use super::{BucketFacts, OwnerWatch, TakeoverReason};
 use crate::format::remote::{Lease, LeaseState, UploadId};
-use crate::shard::lease::Attendance;
+use crate::messages::lease::Attendance;
 use crate::types::Micros;
 
 const AFTER: Duration = Duration::from_secs(4);

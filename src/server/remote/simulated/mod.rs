@@ -20,10 +20,10 @@ use super::download::{self, remove_cache};
 use super::store::Store;
 use super::upload::{UploadParams, UploadThread};
 use crate::io::sim::{SimIo, World};
+use crate::messages::downloads::DownloadLink;
+use crate::messages::upload::Inventory;
+use crate::messages::{ShardBox, ToDispatcher};
 use crate::server::control::Control;
-use crate::shard::downloads::DownloadLink;
-use crate::shard::mailbox::{ShardBox, ToDispatcher};
-use crate::shard::upload::Inventory;
 use machine::SimulatedHost;
 
 pub use bucket::SimulatedBucket;

@@ -10,9 +10,9 @@ use super::shared::UploadContext;
 use super::tracked::Tracked;
 use crate::format::checksum::crc32c;
 use crate::format::remote::LogTail;
+use crate::messages::upload::{LogOrder, LogView};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::host;
-use crate::shard::upload::{LogOrder, LogView};
 
 /// A log joins with a backlog up to this size, or once catching up no longer halves it.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;

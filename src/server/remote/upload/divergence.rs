@@ -13,10 +13,10 @@ use super::transfer::on_disk;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{COMPACTED_FILE, LogTail, Manifest, TailPiece};
 use crate::log::CopyState;
+use crate::messages::upload::LogView;
 use crate::server::remote::extents::{chunk_table, is_damage};
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
-use crate::shard::upload::LogView;
 
 const OFFSET_BYTES_MAX: usize = 32;
 

@@ -11,10 +11,10 @@ use super::tracked::{Tracked, conflict, explain};
 use super::transfer::UploadRoute;
 use crate::format::damage::Suspect;
 use crate::format::remote::{Document, Manifest, UploadId};
+use crate::messages::upload::{LogOrder, LogView};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::now;
 use crate::server::remote::store::StoreError;
-use crate::shard::upload::{LogOrder, LogView};
 
 /// Starts a job if the partition is idle and has work. A rewrite waits until `are_rewrites_due`,
 /// once an interval, so that a compaction pass can end first.

@@ -12,13 +12,13 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::format::damage::Suspect;
 use crate::log::CopiedEnd;
-use crate::shard::catalogue::PartitionEntry;
-use crate::shard::lease::LeaseGate;
-use crate::shard::mailbox::{ShardBox, ToDispatcher, ToShard};
-use crate::shard::upload::{
+use crate::messages::lease::LeaseGate;
+use crate::messages::upload::{
     ClosedLog, CopiedOffsets, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange,
     UploadOrder, WrittenTick,
 };
+use crate::messages::{ShardBox, ToDispatcher, ToShard};
+use crate::metadata::catalogue::PartitionEntry;
 use crate::types::{Handle, Micros, ShardId};
 
 /// The number of logs in one request, which bounds the time that a shard spends on it.

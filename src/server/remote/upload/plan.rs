@@ -6,7 +6,7 @@
 use super::tracked::{Identity, explain};
 use crate::format::remote::{Manifest, RemoteSegment, TailPiece};
 use crate::log::{CopyState, LocalSegment};
-use crate::shard::upload::LogView;
+use crate::messages::upload::LogView;
 
 /// One job uploads at most this much, so that a backlog is committed and evicted in steps.
 const JOB_BYTES_MAX: u64 = 256 << 20;

@@ -11,10 +11,10 @@ use super::transfer::on_disk;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{Manifest, RemoteSegment};
 use crate::log::LocalSegment;
+use crate::messages::upload::LogView;
 use crate::server::remote::extents::{chunk_table, is_damage};
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
-use crate::shard::upload::LogView;
 
 /// Returns the base offsets of the segments that a pass has changed without changing their size.
 /// Such a copy may hold a value whose tombstone, or a record whose abort marker, is gone from later

@@ -11,9 +11,9 @@ use super::progress::Membership;
 use super::shared::UploadContext;
 use super::tracked::{Tracked, conflict};
 use crate::format::remote::{Manifest, SAVED_MANIFEST_FILE, SavedManifest};
+use crate::messages::upload::{LogOrder, LogView};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::shard::upload::{LogOrder, LogView};
 
 /// `committed` is an error if the bucket has lost the manifest.
 pub(super) async fn settle(

@@ -20,9 +20,9 @@ use super::transfer::Transfers;
 use crate::format::identity::render_uuid;
 use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalogue, UploadId};
 use crate::log::CopiedEnd;
+use crate::messages::upload::{Inventory, LogOrder, WrittenTick};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::status::{RemoteMonitor, RemoteState, RemoteStatus};
-use crate::shard::upload::{Inventory, LogOrder, WrittenTick};
 use crate::types::Offset;
 
 /// A survey delays the ticks by its CPU time, so a large one is repeated less often.

@@ -13,13 +13,13 @@ use super::progress::{CopyProgress, Membership};
 use super::saved;
 use super::transfer::on_disk;
 use crate::format::remote::{LogTail, Manifest, PartitionPrefix, SavedManifest, UploadId};
+use crate::messages::upload::LogView;
+use crate::metadata::catalogue::{PartitionEntry, TopicEntry};
 use crate::policy::tiering::TieringMode;
 use crate::protocol::stats::CopiedPartition;
 use crate::server::remote::host::now;
 use crate::server::remote::status::PartitionStatus;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::shard::catalogue::{PartitionEntry, TopicEntry};
-use crate::shard::upload::LogView;
 
 /// The file in a partition's directory by which an operator lets the log replace its copy.
 pub(super) const REPLACE_FILE: &str = "ringlog-remote.replace";

@@ -1,6 +1,6 @@
 //! The chunk cache: its bound, prefetching, and files that are lost.
 
-use ringlog_engine::shard::downloads::Download;
+use ringlog_engine::messages::downloads::Download;
 
 use super::tiered::{Layout, Tiered, deferrable, offsets, stored};
 use crate::shard::harness::Wire;

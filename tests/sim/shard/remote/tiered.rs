@@ -16,8 +16,9 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::op::OpenHow;
 use ringlog_engine::io::sim::World;
-use ringlog_engine::shard::downloads::{
-    ChunkIndex, Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
+use ringlog_engine::messages::chunk_index::ChunkIndex;
+use ringlog_engine::messages::downloads::{
+    Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
 };
 use ringlog_wire::protocol::api::{Message, Request};
 use ringlog_wire::protocol::error::ErrorBody;

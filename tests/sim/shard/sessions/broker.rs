@@ -15,10 +15,11 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::SimIo;
 use ringlog_engine::log::Visibility;
-use ringlog_engine::shard::catalogue::{self, Catalogue, PartitionEntry, TopicEntry};
-use ringlog_engine::shard::mailbox::{
+use ringlog_engine::messages::{
     CompactionOrder, PartitionSpec, ToControl, ToDispatcher, ToShard, TopicSettings,
 };
+use ringlog_engine::metadata::catalogue;
+use ringlog_engine::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{RecordsRange, TopicId};
 use ringlog_wire::types::{Handle, Micros, Offset, ShardId};

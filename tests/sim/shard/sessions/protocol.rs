@@ -2,8 +2,8 @@
 
 use ringlog_engine::io::Errno;
 use ringlog_engine::io::sim::{FaultEffect, On};
-use ringlog_engine::shard::catalogue::STATE_NAMES;
-use ringlog_engine::shard::mailbox::ToShard;
+use ringlog_engine::messages::ToShard;
+use ringlog_engine::metadata::catalogue::STATE_NAMES;
 use ringlog_kafka::{ApiKey, Code};
 use ringlog_wire::types::Micros;
 

@@ -9,8 +9,8 @@ use crate::errors::ErrorCode;
 use crate::protocol::api::{Api, Message, RequestHeader, encode_request};
 use crate::protocol::frame::{Frame, FrameError, PREFIX, Scan, judge, scan_request};
 use crate::protocol::hello::HelloRequest;
-use crate::shard::error::RequestError;
-use crate::shard::label::Listener;
+use crate::request_error::RequestError;
+use crate::shard::event_loop::label::Listener;
 use crate::shard::response::Response;
 
 /// Most frames before the login has succeeded.

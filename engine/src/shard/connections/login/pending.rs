@@ -8,10 +8,10 @@ use super::dialogue::{LoginDialogue, LoginRefusal, LoginReply};
 use crate::access::AccessRules;
 use crate::access::sasl::{PasswordCheck, PasswordVerdict, Passwords};
 use crate::io::op::Waker;
+use crate::messages::login::{ListenerSecurity, LoginJobs, LoginMode, ShardSecurity};
 use crate::shard::connections::connection::LoginId;
-use crate::shard::ids::ConnId;
-use crate::shard::label::Listener;
-use crate::shard::security::{ListenerSecurity, LoginJobs, LoginMode, ShardSecurity};
+use crate::shard::event_loop::ids::ConnId;
+use crate::shard::event_loop::label::Listener;
 use crate::types::Micros;
 
 /// The time from the accept to the end of the login, TLS handshake included.

@@ -24,8 +24,8 @@ use self::traffic_key::{OVERHEAD_LEN_MAX, PLAINTEXT_LEN_MAX, Plaintext, TrafficK
 use super::receive_buffer::ReceiveBuffer;
 use super::refill::step_bytes;
 use crate::io::buffers::{Pool, Slice, Window};
+use crate::messages::login::CertificateName;
 use crate::shard::response::Piece;
-use crate::shard::security::CertificateName;
 
 /// A piece of this size is encrypted from where it is. Smaller ones are copied to share a record.
 const OWN_RECORD_BYTES_MIN: usize = 4 << 10;

@@ -9,7 +9,7 @@ use rustls::{ContentType, Error, ServerConfig};
 
 use super::record_layer::RecordLayer;
 use super::traffic_key::record_len;
-use crate::shard::security::{CertificateName, certificate_name, explain_handshake};
+use crate::messages::login::{CertificateName, certificate_name, explain_handshake};
 
 /// The limit on the records of one message, as in rustls's own buffer.
 const PENDING_BYTES_MAX: usize = 64 << 10;

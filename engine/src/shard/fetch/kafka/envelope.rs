@@ -15,16 +15,16 @@ use crate::errors::ErrorCode;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::Io;
 use crate::log::View;
+use crate::metadata::cluster::Cluster;
+use crate::metadata::named::{Named, code};
+use crate::metadata::rights::Rights;
 use crate::protocol::error::Detail;
 use crate::protocol::fetch::FetchPart;
-use crate::shard::ShardRefs;
-use crate::shard::brokers::cluster::Cluster;
-use crate::shard::brokers::named::{Named, code};
+use crate::shard::connections::queued_fetch::KafkaFetch;
 use crate::shard::context::Context;
 use crate::shard::fetch::part::PartResult;
-use crate::shard::guard::Rights;
 use crate::shard::partitions::watchers::LogOffsets;
-use crate::shard::queued_fetch::KafkaFetch;
+use crate::shard::refs::ShardRefs;
 use crate::types::{Micros, ShardId};
 
 /// From this version on, requests name topics by their ids (KIP-516).

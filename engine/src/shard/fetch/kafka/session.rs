@@ -12,9 +12,9 @@ use ringlog_kafka::messages::{FetchPartition, FetchRequest};
 use ringlog_kafka::{Code, TopicId};
 
 use crate::log::View;
+use crate::metadata::catalogue::Catalogue;
+use crate::metadata::named::Named;
 use crate::protocol::fetch::FetchPart;
-use crate::shard::brokers::named::Named;
-use crate::shard::catalogue::Catalogue;
 use crate::shard::fetch::part::Observation;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watchers::{LogOffsets, Watch, Watcher};

@@ -19,7 +19,7 @@ use super::session::Session;
 use crate::access::Principal;
 use crate::io::Io;
 use crate::log::View;
-use crate::shard::ShardRefs;
+use crate::shard::refs::ShardRefs;
 use crate::types::Micros;
 
 /// The sessions may take one part in this many of a shard's memory.

@@ -1,8 +1,8 @@
 //! The share of the line and of the disk that a shard's chunk cache may take at the moment.
 
 use crate::io::Io;
+use crate::messages::downloads::DownloadLink;
 use crate::shard::context::Context;
-use crate::shard::downloads::DownloadLink;
 use crate::types::Micros;
 
 /// Downloads share the line, so each takes longer the more of them run. Prefetching slows down well

@@ -10,17 +10,17 @@ use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use super::allowance::CacheAllowance;
-use super::index::ChunkIndex;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow, ChunkTable};
 use crate::io::op::OpenHow;
 use crate::io::{Completion, FileId, Io, Op, Outcome};
 use crate::log::SharedFile;
-use crate::shard::context::Context;
-use crate::shard::downloads::{
+use crate::messages::chunk_index::ChunkIndex;
+use crate::messages::downloads::{
     CacheKey, Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
 };
-use crate::shard::error::RequestError;
-use crate::shard::label::Label;
+use crate::request_error::RequestError;
+use crate::shard::context::Context;
+use crate::shard::event_loop::label::Label;
 use crate::types::{Handle, Micros};
 
 /// Readers get an error after this long without their chunk. An unread chunk stays as long.

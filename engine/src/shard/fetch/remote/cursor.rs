@@ -8,15 +8,15 @@ use std::task::{Poll, ready};
 use uuid::Uuid;
 
 use super::cache::{ChunkCache, ChunkReader, Content, Unavailable};
-use super::index::{ChunkIndex, SPAN_BYTES};
 use crate::format::batch::HEADER_LEN;
 use crate::format::name::FileKind;
 use crate::format::remote::{CHUNK_BYTES, ChunkTable, PartitionPrefix, RemoteSegment};
 use crate::io::{Completion, Errno, Io};
 use crate::log::{Located, LookupStep, Partition, SharedFile};
+use crate::messages::chunk_index::{ChunkIndex, SPAN_BYTES};
+use crate::messages::downloads::{CacheKey, Download};
+use crate::request_error::RequestError;
 use crate::shard::context::Context;
-use crate::shard::downloads::{CacheKey, Download};
-use crate::shard::error::RequestError;
 use crate::shard::fetch::lookup::{Lookup, poll_lookup};
 use crate::types::Offset;
 

@@ -20,4 +20,3 @@ pub(super) mod by_offset;
 pub(super) mod by_time;
 pub(super) mod cache;
 pub(super) mod cursor;
-pub(in crate::shard) mod index;

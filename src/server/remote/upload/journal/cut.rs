@@ -4,13 +4,13 @@ use std::rc::Rc;
 
 use super::TickError;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
+use crate::messages::upload::{CopiedOffsets, LogCut};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::exclusion::{allow_exclusion, unreadable_at_start};
 use crate::server::remote::upload::progress::Membership;
 use crate::server::remote::upload::shared::UploadContext;
 use crate::server::remote::upload::tracked::{Tracked, conflict, explain};
-use crate::shard::upload::{CopiedOffsets, LogCut};
 
 /// A log's change, whose extents have no place in an object and no checksum yet.
 pub(super) struct Draft {

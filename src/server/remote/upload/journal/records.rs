@@ -13,6 +13,8 @@ use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
 use crate::format::stored;
+use crate::messages::upload::UnwrittenRange;
+use crate::metadata::catalogue::{Marks, STATE_POISONED};
 use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::exclusion::allow_exclusion;
@@ -20,8 +22,6 @@ use crate::server::remote::upload::progress::CatchUpGoal;
 use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;
 use crate::server::remote::upload::tracked::Tracked;
-use crate::shard::catalogue::{Marks, STATE_POISONED};
-use crate::shard::upload::UnwrittenRange;
 use crate::tools::source::read_full;
 
 /// The index of a draft, and that of one of its extents.
