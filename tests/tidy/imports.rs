@@ -191,3 +191,17 @@ fn imports_between_folders_form_no_cycle() {
         Vec::from_iter(cycles(&graph)),
     );
 }
+
+#[test]
+fn the_shard_has_few_parts_and_they_form_no_cycle() {
+    const SHARD: &str = "engine/src/shard/";
+    let part = |file: &str| Some(file.strip_prefix(SHARD)?.split('/').next()?.to_owned());
+    let mut graph = ImportGraph::new();
+    for (file, imported) in import_graph("engine/src") {
+        let Some(from) = part(&file) else { continue };
+        let others = imported.iter().filter_map(|other| part(other)).filter(|to| *to != from);
+        graph.entry(from.clone()).or_default().extend(others);
+    }
+    assert!(graph.len() <= 20, "put some of these into a folder: {:?}", graph.keys());
+    report("cycles between the shard's parts", Vec::from_iter(cycles(&graph)));
+}

@@ -1,6 +1,7 @@
 //! Holds the house rules that no compiler checks, by reading the source tree as text: layers, sizes
 //! of files and functions, private fields, import cycles, unique type names, and the map.
 
+mod debt;
 mod imports;
 
 use std::collections::BTreeMap;
@@ -26,6 +27,28 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("log", &["types", "deque", "errors", "throttle", "format", "policy", "io", "compaction"]),
     ("protocol", &["types", "errors"]),
     ("access", &["types"]),
+    ("request_error", &["types", "errors", "log", "protocol"]),
+    (
+        "metadata",
+        &["types", "errors", "throttle", "format", "policy", "protocol", "access", "request_error"],
+    ),
+    ("metrics", &["types", "policy", "io", "metadata"]),
+    (
+        "messages",
+        &[
+            "types",
+            "errors",
+            "format",
+            "policy",
+            "io",
+            "compaction",
+            "log",
+            "access",
+            "request_error",
+            "metadata",
+            "metrics",
+        ],
+    ),
     (
         "shard",
         &[
@@ -40,6 +63,10 @@ const LAYERS: &[(&str, &[&str])] = &[
             "compaction",
             "log",
             "protocol",
+            "request_error",
+            "metadata",
+            "metrics",
+            "messages",
         ],
     ),
     (
@@ -56,6 +83,9 @@ const LAYERS: &[(&str, &[&str])] = &[
             "protocol",
             "throttle",
             "access",
+            "metadata",
+            "metrics",
+            "messages",
             "shard",
             "tools",
         ],
@@ -194,13 +224,13 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("src/server/groups/table.rs", "GroupTable"),
     ("src/server/state_store/mod.rs", "StateStore"),
     ("src/server/topic_file/change_log.rs", "TopicWriter"),
-    ("engine/src/shard/internal_requests.rs", "InternalRequests"),
+    ("engine/src/shard/requests/internal.rs", "InternalRequests"),
     ("engine/src/shard/connections/kafka.rs", "KafkaProtocol"),
     ("engine/src/shard/fetch/kafka/session.rs", "Session"),
     ("engine/src/shard/fetch/kafka/session_cache.rs", "SessionCache"),
     ("engine/src/shard/mod.rs", "Shard"),
-    ("engine/src/shard/event_loop.rs", "EventLoop"),
-    ("engine/src/shard/metrics.rs", "ShardMetrics"),
+    ("engine/src/shard/event_loop/mod.rs", "EventLoop"),
+    ("engine/src/metrics/mod.rs", "ShardMetrics"),
     ("engine/src/shard/connections/mod.rs", "Connections"),
     ("engine/src/shard/connections/connection.rs", "Connection"),
     ("engine/src/shard/connections/queue.rs", "RequestQueue"),
@@ -212,13 +242,15 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("engine/src/shard/partitions/open_files.rs", "OpenFiles"),
     ("engine/src/shard/partitions/log_memory.rs", "LogMemory"),
     ("engine/src/shard/partitions/open_partition.rs", "OpenPartition"),
-    ("engine/src/shard/partitions/flushes.rs", "Flushes"),
+    ("engine/src/shard/disk/mod.rs", "Disk"),
+    ("engine/src/shard/disk/admission.rs", "AppendAdmission"),
+    ("engine/src/shard/disk/flushes.rs", "Flushes"),
     ("engine/src/shard/partitions/journal/mod.rs", "Journals"),
     ("engine/src/shard/partitions/journal/commit.rs", "Committer"),
     ("engine/src/shard/partitions/journal/files.rs", "JournalFiles"),
     ("engine/src/shard/produce/mod.rs", "Produce"),
     ("engine/src/shard/fetch/mod.rs", "Fetches"),
-    ("engine/src/shard/read_ahead.rs", "ReadAheadState"),
+    ("engine/src/shard/cold_reads/read_ahead.rs", "ReadAheadState"),
 ];
 
 /// A layer, the struct that holds its parts, and the only files there that may give it methods: a
@@ -268,7 +300,6 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
         &[
             "engine/src/shard/mod.rs",
             "engine/src/shard/iteration.rs",
-            "engine/src/shard/requests.rs",
             "engine/src/shard/inbox.rs",
             "engine/src/shard/stop.rs",
         ],
@@ -357,10 +388,7 @@ fn files(dirs: &[&str], extension: &str) -> Vec<Source> {
 fn rust() -> Vec<Source> {
     let crates = CRATE_DIRS.iter().map(|dir| dir.trim_end_matches("/src"));
     let dirs: Vec<&str> = crates.chain(["tests", "fuzz"]).collect();
-    files(&dirs, "rs")
-        .into_iter()
-        .filter(|s| !s.path.contains("/target/") && !s.path.contains("/released/"))
-        .collect()
+    files(&dirs, "rs").into_iter().filter(|s| !s.path.contains("/target/")).collect()
 }
 
 fn report(what: &str, faults: Vec<String>) {
@@ -372,8 +400,8 @@ fn module_of<'p>(path: &'p str, below: &str) -> Option<&'p str> {
     let inner = path.strip_prefix(below)?;
     let first = inner.split('/').next()?;
     match first.strip_suffix(".rs").unwrap_or(first) {
-        // These hold aliases and test entry points for all layers.
-        "lib" | "compat" | "internals" => None,
+        // These are the root, and the entry points of tests into all layers.
+        "lib" | "internals" => None,
         module => Some(module),
     }
 }
@@ -671,11 +699,10 @@ fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
     report("the map and the calls", faults);
 }
 
-/// The files of a crate, without its aliases and its test modules.
+/// The files of a crate, without its test modules.
 fn product_files(crate_dir: &str) -> Vec<Source> {
     let mut sources = files(&[crate_dir], "rs");
-    let skipped = ["/compat.rs", "/compat/mod.rs", "/tests.rs"];
-    sources.retain(|s| s.path != "src/main.rs" && !skipped.iter().any(|end| s.path.ends_with(end)));
+    sources.retain(|s| s.path != "src/main.rs" && !s.path.ends_with("/tests.rs"));
     sources
 }
 
