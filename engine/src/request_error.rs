@@ -1,7 +1,7 @@
 //! The error with which a request fails, in any protocol.
 //!
-//! [`ErrorCode`] is released, and released clients give up at a number that they don't know. So a
-//! new error has the nearest of its codes, a message of its own, and Kafka's code if there is one.
+//! A client may give up at a number that it does not know. So a new error has the nearest
+//! [`ErrorCode`], a message of its own, and Kafka's code if there is one.
 
 use ringlog_kafka::Code;
 

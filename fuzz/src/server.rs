@@ -35,7 +35,7 @@ struct Threads {
 
 impl Threads {
     fn step(&mut self) {
-        self.shard.tick().expect("the simulated engine works");
+        self.shard.run_iteration().expect("the simulated engine works");
         if let Ok(first) = self.for_control.try_recv() {
             self.control.handle_all(first, self.for_control.try_iter());
         }

@@ -175,7 +175,7 @@ impl JournalTail {
     /// Hands the deferred appends to the writer.
     pub fn release(&mut self, writer: &mut Writer) {
         self.packer.end_gathering(self.deferred_appends(), self.deferred_bytes());
-        self.spans.range(self.released..).for_each(|span| writer.stage(span.append.clone()));
+        self.spans.range(self.released..).for_each(|span| writer.push(span.append.clone()));
         self.released = self.spans.len();
     }
 

@@ -1,6 +1,9 @@
 //! The flush policies: their syntax, their guarantees, and when a file must be flushed.
 //!
 //! `log::durable` runs the flushes. `docs/durability.md` explains the guarantees.
+//!
+//! A new policy is a variant of [`FlushPolicy`]. The compiler then asks for all that `policy/` has to
+//! decide about it, and no other folder matches on the variants to run one.
 
 use std::fmt;
 use std::str::FromStr;
@@ -48,6 +51,15 @@ impl FlushPolicy {
             | FlushPolicy::Bytes(_)
             | FlushPolicy::Records(_)
             | FlushPolicy::RecordsOrInterval { .. } => false,
+        }
+    }
+
+    /// True if each append is flushed within a millisecond.
+    #[inline]
+    pub fn flushes_at_once(self) -> bool {
+        match self {
+            FlushPolicy::Group { linger } => linger <= Micros(1_000),
+            policy => policy.promises_durable(),
         }
     }
 

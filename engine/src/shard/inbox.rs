@@ -71,7 +71,7 @@ impl<I: Io> Shard<I> {
     fn handle_message(&mut self, message: ToShard) {
         let (now, is_stopping) = (self.events.now(), self.is_stopping());
         let is_opening = matches!(self.lifecycle, Lifecycle::Opening);
-        let (ShardRefs { cx, connections, partitions, guard }, parts) = &mut self.split();
+        let (ShardRefs { cx, connections, partitions, guard }, handlers) = &mut self.split();
         if is_opening && !matches!(message, ToShard::Open(..)) {
             partitions.open_queued(cx);
         }
@@ -85,7 +85,7 @@ impl<I: Io> Shard<I> {
                 cx.events.stay_awake();
                 (self.lifecycle, self.serves_since) = (Lifecycle::Serving, now);
             }
-            ToShard::Drop(handle) => partitions.delete(cx, handle, parts.log_events),
+            ToShard::Drop(handle) => partitions.delete(cx, handle, &mut handlers.log_events),
             ToShard::Offline { handle, why } => partitions.take_offline(handle, why, now),
             ToShard::Alter(handle, settings) => partitions.alter(handle, *settings, now),
             ToShard::StartSaved(handle, saved) => partitions.start_saved(handle, saved, now),
@@ -101,7 +101,7 @@ impl<I: Io> Shard<I> {
                 connections.set_users(cx, &rules);
                 guard.set_rules(rules);
             }
-            ToShard::Groups(mailbox) => parts.forwarder.groups_started(mailbox),
+            ToShard::Groups(mailbox) => handlers.forwarder.groups_started(mailbox),
             ToShard::Reply { to, result: Ok(CallReply::Frame(body)) } => {
                 connections.respond(RequestId::of(to), Response::Bytes(body));
             }
@@ -131,7 +131,7 @@ impl<I: Io> Shard<I> {
 
     fn internal_call(&mut self, InternalCall { request, reply }: InternalCall) {
         let is_stopping = self.is_stopping();
-        let (refs, parts) = &mut self.split();
+        let (refs, handlers) = &mut self.split();
         match request {
             InternalRequest::Respond { to, reply: answer } => {
                 self.call_answered(to, answer);
@@ -139,16 +139,16 @@ impl<I: Io> Shard<I> {
             }
             InternalRequest::RespondWhenCopied { to, reply: answer } => {
                 let response = HeldResponse::Coordinator(to, answer);
-                parts.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
+                handlers.remote_acks.hold(response, refs.partitions, refs.cx.events.now());
                 reply.send(Ok(InternalReply::Done));
             }
             _ if is_stopping => reply.send(Err(InternalError::stopping())),
             InternalRequest::Append { handle, batch } => {
-                parts.internal.append(refs, handle, &batch, reply);
+                handlers.internal.queue_append(refs, handle, &batch, reply);
             }
             InternalRequest::Read { handle, offset, batch_bytes_max } => {
                 let read = InternalRead::new(handle, offset, batch_bytes_max);
-                parts.internal.read(refs, read, reply);
+                handlers.internal.read(refs, read, reply);
             }
             InternalRequest::Suspect { handle, suspect } => {
                 refs.partitions.with(handle, |open| open.log_mut().suspect(suspect));
@@ -159,8 +159,8 @@ impl<I: Io> Shard<I> {
                 reply.send(Ok(InternalReply::Done));
             }
             InternalRequest::Markers(all) => {
-                if parts.markers.append(refs, &all, reply) {
-                    parts.forwarder.wake_coordinator();
+                if handlers.markers.append_markers(refs, &all, reply) {
+                    handlers.forwarder.wake_coordinator();
                 }
             }
             InternalRequest::EpochEnds(epochs) => reply.send(Ok(epoch_ends(refs, &epochs))),

@@ -8,9 +8,10 @@ use super::event_loop::ids::{RequestId, is_internal};
 use super::event_loop::label::Label;
 use super::event_loop::stalls::LOGGED_STALL_MIN;
 use super::partitions::UncopiedAck;
-use super::produce::acked;
+use super::produce::acked::ack_response;
 use super::produce::remote_acks::HeldResponse;
-use super::{Lifecycle, Parts, Shard};
+use super::requests::Handlers;
+use super::{Lifecycle, Shard};
 use crate::io::{Completion, Errno, Io, Wait};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
@@ -27,7 +28,7 @@ impl<I: Io> Shard<I> {
     ///
     /// # Errors
     /// Fails if the I/O engine is broken; the shard must then exit.
-    pub fn tick(&mut self) -> Result<(), Errno> {
+    pub(super) fn run_iteration(&mut self) -> Result<(), Errno> {
         if matches!(self.lifecycle, Lifecycle::Ended) {
             return self.step_ended();
         }
@@ -45,9 +46,10 @@ impl<I: Io> Shard<I> {
         self.wake_due();
         self.disk.settle(self.events.now(), |handle| self.partitions.log(handle));
         self.stage_internal_appends();
-        self.handle_requests();
+        let (refs, handlers) = &mut self.split();
+        handlers.handle_requests(refs);
         self.plan_logs();
-        if !self.log_events.uncopied.is_empty() || !self.remote_acks.is_empty() {
+        if !self.handlers.log_events.uncopied.is_empty() || !self.handlers.remote_acks.is_empty() {
             self.step_remote_acks();
         }
         self.send_responses();
@@ -70,7 +72,7 @@ impl<I: Io> Shard<I> {
             || self.partitions.has_work();
         let has_backpressure = self.connections.has_blocked()
             || self.disk.has_waiting_reads()
-            || self.internal.has_queued_appends();
+            || self.handlers.internal.has_queued_appends();
         match self.next_deadline() {
             _ if is_busy => Wait::No,
             deadline if has_backpressure => {
@@ -116,7 +118,7 @@ impl<I: Io> Shard<I> {
             && let Some(roll_call) = gate.open_roll_call(self.config.id)
             && self.events.has_disk_answered(roll_call)
         {
-            // A takeover would cost a server that is stopping its last tick.
+            // A takeover would cost a server that is stopping its last upload.
             let is_stopping = !matches!(self.lifecycle, Lifecycle::Serving);
             let is_fit = is_stopping || !self.partitions.has_lost_a_copied_one(&self.catalogue);
             gate.answer(self.config.id, roll_call, is_fit);
@@ -128,8 +130,8 @@ impl<I: Io> Shard<I> {
     #[cold]
     fn close_if_lease_lapsed(&mut self) {
         if self.partitions.lease().is_some_and(|gate| gate.is_lapsed()) {
-            let (refs, parts) = &mut self.split();
-            parts.forwarder.note_lapse();
+            let (refs, handlers) = &mut self.split();
+            handlers.forwarder.note_lapse();
             refs.connections.close_finished(&mut refs.cx, true);
         }
     }
@@ -151,9 +153,9 @@ impl<I: Io> Shard<I> {
         self.partitions
             .next_deadline()
             .min(self.disk.next_deadline())
-            .min(self.fetches.next_deadline())
+            .min(self.handlers.fetches.next_deadline())
             .min(self.connections.next_login_deadline())
-            .min(self.remote_acks.next_deadline())
+            .min(self.handlers.remote_acks.next_deadline())
             .min(stop)
             .min(self.trim_at)
     }
@@ -173,7 +175,7 @@ impl<I: Io> Shard<I> {
     }
 
     fn dispatch_completion(&mut self, done: Completion) {
-        let (refs, parts) = &mut self.split();
+        let (refs, handlers) = &mut self.split();
         let cx = &mut refs.cx;
         match Label::of(done.tag) {
             Label::Ignore => {}
@@ -184,7 +186,7 @@ impl<I: Io> Shard<I> {
                 let Some(cut) = refs.connections.sent(cx, id, done) else { return };
                 if let Some(len) = cut.unreadable_len {
                     let bytes = cut.pos..cut.pos + u64::from(len);
-                    return parts.fetches.send_failed(refs, cut.file, bytes);
+                    return handlers.fetches.send_failed(refs, cut.file, bytes);
                 }
                 let why = refs.partitions.file_ended(cut.file, cut.pos);
                 let why = why
@@ -196,38 +198,38 @@ impl<I: Io> Shard<I> {
             Label::StopSyncFs => refs.partitions.on_stop_syncfs(cx, done.result.err()),
             Label::JournalCommit(index) => refs.partitions.on_commit_done(cx, index, done),
             Label::JournalFile(index) => refs.partitions.on_journal_file_done(cx, index, done),
-            Label::Fetch(id) => parts.fetches.done(refs, id, done),
+            Label::Fetch(id) => handlers.fetches.done(refs, id, done),
             Label::DiskRead { drive, task } => {
-                parts.fetches.disk_read_done(refs, drive.into(), task, done)
+                handlers.fetches.disk_read_done(refs, drive.into(), task, done)
             }
-            Label::Load(number) => parts.fetches.load_done(refs, number, done),
-            Label::InternalRead => parts.internal.advance_reads(refs, Some(done)),
+            Label::Load(number) => handlers.fetches.load_done(refs, number, done),
+            Label::InternalRead => handlers.internal.advance_reads(refs, Some(done)),
         }
     }
 
     /// Resumes the work that waited for another thread, or whose deadline has passed.
     fn wake_due(&mut self) {
-        let (refs, parts) = &mut self.split();
+        let (refs, handlers) = &mut self.split();
         refs.connections.receive_handshakes(&mut refs.cx);
-        parts.fetches.receive_downloads(refs);
-        parts.fetches.wake_due(refs);
+        handlers.fetches.receive_downloads(refs);
+        handlers.fetches.wake_due(refs);
         refs.connections.advance_logins(&mut refs.cx);
         self.partitions.schedule_due(self.events.now(), &mut self.work);
     }
 
     /// Internal appends precede the clients' requests, so that producers cannot starve them.
     fn stage_internal_appends(&mut self) {
-        if self.internal.has_queued_appends() {
-            let (refs, parts) = &mut self.split();
-            parts.internal.stage_appends(refs, parts.produce);
+        if self.handlers.internal.has_queued_appends() {
+            let (refs, handlers) = &mut self.split();
+            handlers.internal.stage_appends(refs, &mut handlers.produce);
         }
     }
 
     /// Submits each log's writes and flushes, then passes on acks and wakes waiting fetches.
     fn plan_logs(&mut self) {
-        let (refs, Parts { fetches, forwarder, internal, markers, log_events, .. }) =
+        let (refs, Handlers { fetches, forwarder, internal, markers, log_events, .. }) =
             &mut self.split();
-        refs.partitions.plan(&mut refs.cx, log_events);
+        refs.partitions.plan_scheduled(&mut refs.cx, log_events);
         let acked = log_events.acks.iter().map(|(ack, _)| RequestId::of(ack.waiter).conn);
         refs.connections.prefetch(acked, Need::Response);
         for (ack, log_start) in log_events.acks.drain(..) {
@@ -238,7 +240,7 @@ impl<I: Io> Shard<I> {
                     forwarder.wake_coordinator();
                 }
             } else if let Some(state) = refs.connections.state_mut(request) {
-                let response = acked::response(&ack, log_start, state, refs.cx.metrics);
+                let response = ack_response(&ack, log_start, state, refs.cx.metrics);
                 refs.connections.respond(request, response);
             }
         }
@@ -252,30 +254,30 @@ impl<I: Io> Shard<I> {
         fetches.notify(refs, &mut log_events.woken);
     }
 
-    /// Holds back the new acks of topics with `remote.acks`, and releases what a tick has covered.
+    /// Holds back the new acks of topics with `remote.acks`, and releases what the bucket has.
     #[inline(never)]
     fn step_remote_acks(&mut self) {
         let now = self.events.now();
-        for ack in self.log_events.uncopied.drain(..) {
+        for ack in self.handlers.log_events.uncopied.drain(..) {
             self.connections.note_remote_ack(RequestId::of(ack.ack.waiter).conn);
-            self.remote_acks.hold(HeldResponse::Ack(ack), &mut self.partitions, now);
+            self.handlers.remote_acks.hold(HeldResponse::Ack(ack), &mut self.partitions, now);
         }
-        for covered in self.remote_acks.take_covered(&self.partitions) {
+        for covered in self.handlers.remote_acks.take_covered(&self.partitions) {
             match covered {
                 HeldResponse::Coordinator(to, reply) => self.call_answered(to, reply),
                 HeldResponse::Ack(UncopiedAck { mut ack, log_start, .. }) => {
                     let request = RequestId::of(ack.waiter);
                     ack.stamps.settled = now;
                     if let Some(state) = self.connections.state_mut(request) {
-                        let response = acked::response(&ack, log_start, state, &mut self.metrics);
+                        let response = ack_response(&ack, log_start, state, &mut self.metrics);
                         self.connections.respond(request, response);
                     }
                 }
             }
         }
         let is_stopping = !matches!(self.lifecycle, Lifecycle::Serving);
-        let (refs, parts) = &mut self.split();
-        parts.remote_acks.expire(refs, is_stopping);
+        let (refs, handlers) = &mut self.split();
+        handlers.remote_acks.expire(refs, is_stopping);
     }
 
     /// Sends the responses that are ready. Any that become ready meanwhile wait for the next
@@ -283,7 +285,7 @@ impl<I: Io> Shard<I> {
     fn send_responses(&mut self) {
         for _ in 0..self.connections.to_send() {
             let Some(id) = self.connections.next_to_send() else { break };
-            let (refs, parts) = &mut self.split();
+            let (refs, handlers) = &mut self.split();
             refs.cx.work.begin_turn();
             // A send costs more than a small fetch, so pipelined fetches share one.
             for _ in 1..FETCHES_PER_SEND_MAX {
@@ -294,20 +296,20 @@ impl<I: Io> Shard<I> {
                 if !refs.connections.can_queue_more(id) {
                     break;
                 }
-                parts.fetches.start_next(refs, id);
+                handlers.fetches.start_next(refs, id);
             }
             refs.connections.send(&mut refs.cx, id);
             // A queued fetch may now be at the front.
-            parts.fetches.start_next(refs, id);
+            handlers.fetches.start_next(refs, id);
         }
         self.connections.end_sends();
     }
 
     /// Submits the cold reads that the fetches of this iteration have queued.
     fn submit_disk_reads(&mut self) {
-        if self.fetches.has_loads() || self.disk.has_waiting_reads() {
-            let (refs, parts) = &mut self.split();
-            parts.fetches.submit_disk_reads(refs);
+        if self.handlers.fetches.has_loads() || self.disk.has_waiting_reads() {
+            let (refs, handlers) = &mut self.split();
+            handlers.fetches.submit_disk_reads(refs);
             self.disk.submit_streamed_reads(&mut self.events);
         }
     }
@@ -320,7 +322,7 @@ impl<I: Io> Shard<I> {
 
     fn cancel_abandoned(&mut self) {
         while let Some(fetch) = self.connections.next_abandoned() {
-            self.fetches.cancel(fetch);
+            self.handlers.fetches.cancel(fetch);
         }
     }
 

@@ -1,41 +1,74 @@
 //! A shard: one thread with its own I/O engine and its own partitions (thread-per-core, shared
 //! nothing). A client connects to the shard that owns its partition.
 //!
-//! [`Shard::tick`] in `iteration.rs` is one iteration of the event loop. Requests pass through
-//! these files:
+//! `Shard` owns the parts, and `Shard::run_iteration` in `iteration.rs` runs them in order.
+//!
+//! # The way of an append
+//!
+//! Each unindented name is a step of the iteration. Files are in this folder, or else in `../log/`.
 //!
 //! ```text
-//! APPEND  connections/receive -> requests -> produce/request -> produce/mod -> the log
-//!         -> produce/acked -> connections/send
-//! FETCH   connections/receive -> requests -> fetch/locate -> fetch/reply -> connections/send
+//! dispatch_completions     the socket has bytes
+//!   received               connections/receive.rs     buffers them
+//! handle_requests
+//!   next_request           connections/receive.rs     cuts off one frame
+//!   handle_native          requests/native.rs         authorizes it
+//!   parse_native_append    produce/request.rs
+//!     or handle_produce    requests/kafka/produce.rs  makes one append for each partition
+//!   verify_and_stage       produce/request.rs         checks its transaction, if it has one
+//!   stage_in_partition     produce/mod.rs             finds the log, and schedules it
+//!   validate_and_stage     produce/mod.rs             asks disk/ for admission, checks the batches
+//!   append_to_log          produce/mod.rs
+//!   Partition::append      log/partition/append.rs    drops a duplicate, assigns the offsets
+//!     dispatch             log/partition/journaled.rs takes route A or B, by policy/route.rs
+//!     Acks::wait           log/acks.rs                parks the ack
+//!   queue_outcome          produce/request.rs         reserves the response's place in the order
+//! plan_logs
+//!   plan_scheduled         partitions/plan.rs         calls Partition::plan for each such log
+//!   A plan_writes          log/write/mod.rs           emits the write to the segment
+//!     Disk::submit         disk/mod.rs                passes it to the event loop, or holds it
+//!   B plan_commit          partitions/journal/mod.rs  makes one durable write of many logs' appends
+//! reap                     event_loop/mod.rs          the next iteration gives it to the kernel
+//! dispatch_completions     the disk has answered
+//!   A on_log_done          partitions/plan.rs         calls Partition::on_done: the append is written
+//!   B on_commit_done       partitions/plan.rs         calls on_committed: the append is durable
+//! plan_logs
+//!   A plan_flushes         log/durable/flush.rs       emits the fdatasync, which takes the write's
+//!                                                     way; with its completion the append is durable
+//!   drain_acks             log/partition/mod.rs       takes the acks that Acks::release has freed
+//!   ack_response           produce/acked.rs           fills the reserved place
+//! send_responses
+//!   Connections::send      connections/send.rs        encodes and sends what is ready, in order
 //! ```
 //!
-//! | To change                                          | go to                     |
-//! |----------------------------------------------------|---------------------------|
-//! | sockets, framing, encoding, backpressure           | `connections/`            |
-//! | the validation of an append, and its response      | `produce/`                |
-//! | the budget of an iteration, and the offload thread | `work/`                   |
-//! | which appends give way to others on a drive        | `drives/`                 |
-//! | the typed responses that connections encode        | `response/`               |
-//! | send, sendfile or splice for fetches               | `fetch/send_path.rs`      |
-//! | when logs are planned, flushed, opened, closed     | `partitions/`             |
-//! | group commit across partitions                     | `partitions/journal/`     |
-//! | a small native request, or a new one               | `requests.rs`             |
-//! | the right that a request needs                     | `guard/`                  |
-//! | Kafka's metadata: brokers, leaders, topic ids      | `brokers/`                |
-//! | Kafka's requests                                   | `kafka/`                  |
-//! | requests that the coordinator answers              | `coordinator/`            |
-//! | verification, grants and markers                   | `transactions/`           |
-//! | messages of other threads                          | `inbox.rs`, `mailbox.rs`  |
-//! | appends and reads for internal topics              | `internal_requests.rs`    |
-//! | responses that wait for the bucket                 | `remote_acks.rs`          |
-//! | requests and responses that wait for the lease     | `lease.rs`                |
-//! | the detection of a hung drive                      | `disk_requests.rs`        |
-//! | what a shard is given at its start                 | `thread.rs`               |
-//! | a shard for simulators and fuzzers                 | `simulated.rs`            |
-//! | counters and latencies                             | `histograms.rs`           |
+//! Route A is *in place*, and B the *journal*. B writes the segment too, as A does, but its ack waits
+//! only for the commit. Under a policy such as `os`, the ack follows A's write. With `remote.acks`,
+//! `produce/remote_acks.rs` holds it before `ack_response` until the bucket has the records.
 //!
-//! Each folder is a part with private fields. [`Shard`] owns the parts and runs them in order.
+//! A fetch goes from `requests/` through `fetch/locate.rs`, `fetch/source.rs` and `fetch/reply.rs`.
+//!
+//! # The parts
+//!
+//! Each keeps its fields private, and imports only from those below it.
+//!
+//! | Part                       | Job                                                          |
+//! |----------------------------|--------------------------------------------------------------|
+//! | `iteration.rs`, `stop.rs`  | the order of an iteration's steps; the shutdown              |
+//! | `inbox.rs`                 | the messages of other threads                                |
+//! | `requests/`                | takes each request to its handler                            |
+//! | `produce/`, `fetch/`       | appends; fetches, searches and the send path                 |
+//! | `coordinator/`             | forwarded requests; verification, grants and markers         |
+//! | `refs.rs`                  | the parts below, as a handler borrows them                   |
+//! | `partitions/`              | opens, plans and closes the logs; the journal                |
+//! | `connections/`             | sockets, TLS, logins, framing, the order of responses        |
+//! | `cold_reads/`              | loads and read-ahead for records that are in no cache        |
+//! | `guard/`, `response/`      | the right that a request needs; responses before encoding    |
+//! | `context.rs`               | the parts below, as every other part borrows them            |
+//! | `disk/`                    | the queue of each drive                                      |
+//! | `work/`                    | the budget of an iteration, and the offload thread           |
+//! | `event_loop/`, `config.rs` | the I/O engine, the clock, the labels of operations; settings |
+//!
+//! `simulated.rs` has a shard for simulators and fuzzers.
 
 pub mod guard;
 #[cfg(feature = "unstable-internals")]
@@ -82,18 +115,14 @@ use crate::types::Micros;
 use connections::Connections;
 use connections::receive_buffer::CHUNK_BYTES_MIN;
 use context::Context;
-use coordinator::forward::Forwarder;
-use coordinator::markers::PendingMarkers;
 use disk::{Disk, StopFlushes};
 use event_loop::EventLoop;
 use fetch::Fetches;
 use guard::Guard;
-use partitions::{LogEvents, Partitions, TotalsRefresh};
+use partitions::{Partitions, TotalsRefresh};
 use produce::Produce;
-use produce::remote_acks::RemoteAcks;
 use refs::ShardRefs;
-use requests::internal::InternalRequests;
-use requests::kafka;
+use requests::Handlers;
 use work::{Offload, QUOTA_NS, WorkBudget};
 
 pub use config::ShardLimits;
@@ -170,7 +199,7 @@ impl ShardSetup {
             );
         }
         while !shard.is_ended() {
-            shard.tick()?;
+            shard.run_iteration()?;
         }
         Ok(())
     }
@@ -202,14 +231,7 @@ struct Shard<I: Io> {
     connections: Connections,
     guard: Guard,
     partitions: Partitions,
-    produce: Produce,
-    splitter: kafka::ProduceSplitter,
-    fetches: Fetches,
-    forwarder: Forwarder,
-    internal: InternalRequests,
-    markers: PendingMarkers,
-    remote_acks: RemoteAcks,
-    log_events: LogEvents,
+    handlers: Handlers,
     config: ShardConfig,
     pool: Pool,
     /// The time at which unused buffer memory is next returned to the system.
@@ -221,18 +243,6 @@ struct Shard<I: Io> {
     saturation: SaturationWatch,
     lifecycle: Lifecycle,
     serves_since: Micros,
-}
-
-/// The parts that only [`Shard`] itself uses. Other parts may be given those in [`ShardRefs`].
-struct Parts<'a> {
-    produce: &'a mut Produce,
-    splitter: &'a mut kafka::ProduceSplitter,
-    fetches: &'a mut Fetches,
-    forwarder: &'a mut Forwarder,
-    internal: &'a mut InternalRequests,
-    markers: &'a mut PendingMarkers,
-    remote_acks: &'a mut RemoteAcks,
-    log_events: &'a mut LogEvents,
 }
 
 impl<I: Io> Shard<I> {
@@ -274,14 +284,10 @@ impl<I: Io> Shard<I> {
             connections: Connections::new(setup.listeners, config.connections_max, limits, &waker),
             partitions: Partitions::new(&limits, journal, setup.flushed_commit_dirs),
             guard: Guard::default(),
-            produce: Produce::new(limits.kafka_buffered_bytes_max),
-            splitter: kafka::ProduceSplitter::default(),
-            fetches: Fetches::new(setup.downloads, chunk_files_max),
-            forwarder: Forwarder::default(),
-            internal: InternalRequests::default(),
-            markers: PendingMarkers::default(),
-            remote_acks: RemoteAcks::default(),
-            log_events: LogEvents::default(),
+            handlers: Handlers::new(
+                Produce::new(limits.kafka_buffered_bytes_max),
+                Fetches::new(setup.downloads, chunk_files_max),
+            ),
             config,
             pool,
             trim_at: Micros::NEVER,
@@ -296,9 +302,8 @@ impl<I: Io> Shard<I> {
         }
     }
 
-    /// Borrows all parts separately. The result is built in memory if any function that is not
-    /// inlined gets it, so the hot path calls this again in each branch that needs it.
-    fn split(&mut self) -> (ShardRefs<'_, I>, Parts<'_>) {
+    /// Borrows all parts separately.
+    fn split(&mut self) -> (ShardRefs<'_, I>, &mut Handlers) {
         let cx = Context {
             events: &mut self.events,
             work: &mut self.work,
@@ -316,17 +321,7 @@ impl<I: Io> Shard<I> {
             partitions: &mut self.partitions,
             guard: &mut self.guard,
         };
-        let parts = Parts {
-            produce: &mut self.produce,
-            splitter: &mut self.splitter,
-            fetches: &mut self.fetches,
-            forwarder: &mut self.forwarder,
-            internal: &mut self.internal,
-            markers: &mut self.markers,
-            remote_acks: &mut self.remote_acks,
-            log_events: &mut self.log_events,
-        };
-        (refs, parts)
+        (refs, &mut self.handlers)
     }
 
     /// Returns true once the shard has stopped, and the control thread's mailbox has its report.

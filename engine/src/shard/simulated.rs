@@ -115,9 +115,9 @@ pub struct SimulatedShard {
 
 impl SimulatedShard {
     /// Wakes the shard for one iteration, so the clock stands still.
-    pub fn tick(&mut self) -> Result<(), Errno> {
+    pub fn run_iteration(&mut self) -> Result<(), Errno> {
         self.mailbox.wake();
-        self.shard.tick()
+        self.shard.run_iteration()
     }
 
     /// Returns true if a real shard would still sleep in the kernel. A simulation that respects

@@ -22,7 +22,7 @@ impl<I: Io> Shard<I> {
         let deadline = now.plus(self.config.stop_timeout);
         self.lifecycle = Lifecycle::Stopping { deadline, is_late: false };
         self.connections.stop();
-        self.fetches.cancel_waiting();
+        self.handlers.fetches.cancel_waiting();
         let (refs, _) = &mut self.split();
         refs.partitions.stop(&mut refs.cx);
     }

@@ -129,7 +129,7 @@ impl SimulatedServer {
     }
 
     pub fn tick(&self) {
-        let ticked = self.shard.borrow_mut().tick();
+        let ticked = self.shard.borrow_mut().run_iteration();
         assert!(ticked.is_ok() || self.world.stopped(), "{ticked:?}");
         self.from_shard.try_iter().for_each(drop);
         self.world.advance(Micros(50));

@@ -239,7 +239,7 @@ impl SimShard {
             if self.world.stopped() {
                 return;
             }
-            self.shard.tick().expect("the simulated engine works");
+            self.shard.run_iteration().expect("the simulated engine works");
             self.heard.extend(self.from.try_iter());
         }
     }
@@ -257,7 +257,7 @@ impl SimShard {
     pub fn counters(&mut self) -> Counters {
         self.mail.send(ToShard::Snapshot(Stages::default()));
         loop {
-            self.shard.tick().expect("the simulated engine works");
+            self.shard.run_iteration().expect("the simulated engine works");
             while let Ok(message) = self.from.try_recv() {
                 if let ToDispatcher::Snapshot { counters, .. } = message {
                     return *counters;

@@ -112,7 +112,7 @@ fn the_report_of_a_stop_reaches_a_control_thread_whose_mailbox_was_full() {
     // Each of these gets a reply, which nobody takes.
     for _ in 0..1100 {
         server.mail.send(ToShard::OpenedAll);
-        server.shard.tick().unwrap();
+        server.shard.run_iteration().unwrap();
     }
     server.mail.send(ToShard::Stop);
     // The control thread goes on sending, and would block for ever if the shard did not receive.
@@ -120,7 +120,7 @@ fn the_report_of_a_stop_reaches_a_control_thread_whose_mailbox_was_full() {
         if !server.shard.is_ended() {
             server.mail.send(ToShard::RemoveNow);
             server.world.advance(Micros::from_ms(1));
-            server.shard.tick().unwrap();
+            server.shard.run_iteration().unwrap();
         }
     }
     assert!(!server.shard.is_ended(), "its thread would exit, and take the report with it");

@@ -173,7 +173,7 @@ impl ShardThread {
         if is_asleep {
             return true;
         }
-        let (began, ticked) = (world.now(), shard.tick());
+        let (began, ticked) = (world.now(), shard.run_iteration());
         pressure.blocked_us += world.now().since(began).0;
         self.fairness.check(shard);
         self.counters = shard.counters();

@@ -21,7 +21,7 @@ const DELAYED_BYTES_MAX: u64 = 512 << 10;
 
 impl Durable {
     /// Submits the flushes that are due. `wanted` is the offset up to which acks await a flush.
-    pub fn plan(
+    pub fn plan_flushes(
         &mut self,
         segments: &mut Segments,
         wanted: Option<Offset>,
@@ -29,9 +29,9 @@ impl Durable {
         cx: &mut Context<'_>,
     ) {
         let is_asked = cx.is_closing() || self.old_policy.is_some();
-        let may_delay = cx.policy == FlushPolicy::default()
-            && !is_asked
-            && rate.flush_bytes() < DELAYED_BYTES_MAX;
+        let is_group_without_linger = cx.policy == FlushPolicy::Group { linger: Micros(0) };
+        let may_delay =
+            is_group_without_linger && !is_asked && rate.flush_bytes() < DELAYED_BYTES_MAX;
         let is_in_place = is_asked || self.awaits_flush_in_place();
         let wanted = if self.awaits_write_back() && self.write_back_until <= self.written() {
             wanted.max(Some(self.write_back_until))

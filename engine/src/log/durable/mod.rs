@@ -167,7 +167,7 @@ impl Durable {
 
     /// Notes that the active segment is staged up to `end`.
     #[inline]
-    pub fn stage(&mut self, segments: &mut Segments, end: Mark) {
+    pub fn note_staged(&mut self, segments: &mut Segments, end: Mark) {
         segments.active_mut().progress_mut().stage(end);
         self.marks.stage(end.end);
         self.commit_delay.appended();

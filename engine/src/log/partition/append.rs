@@ -132,7 +132,10 @@ impl Partition {
         self.counters.bytes += bytes.len() as u64;
         self.prealloc.appended(bytes.len() as u64, now);
         let (bytes, index) = (bytes.into(), self.segments.active().index().point());
-        self.stage(StagedAppend { bytes, segment: number, pos: start, end: at, index }, now);
+        self.queue_for_disk(
+            StagedAppend { bytes, segment: number, pos: start, end: at, index },
+            now,
+        );
     }
 
     /// Handles a duplicate: nothing is written, and the ack waits for the original batches.
@@ -271,8 +274,8 @@ impl Partition {
     }
 
     #[inline(always)]
-    fn stage(&mut self, append: StagedAppend, now: Micros) {
-        self.durable.stage(&mut self.segments, append.end);
+    fn queue_for_disk(&mut self, append: StagedAppend, now: Micros) {
+        self.durable.note_staged(&mut self.segments, append.end);
         if self.common.config.direct {
             self.segments.active_mut().space_mut().note_blocks(append.end.pos);
         }

@@ -97,7 +97,7 @@ impl Partition {
         } else {
             self.routes.dsync += u64::from(route == Route::Dsync);
             self.flush_in_place();
-            self.write.stage(append);
+            self.write.push(append);
             self.common.wake.soon();
         }
     }

@@ -217,13 +217,13 @@ impl Partition {
                 is_gathered: !durable.awaits_flush_in_place(),
                 has_readers: self.lookup.has_readers(),
             };
-            if let Some(end) = write.plan(segments, state, cx) {
+            if let Some(end) = write.plan_writes(segments, state, cx) {
                 acks.submitted(end, now);
             }
             // After the writes, so that zeros don't precede the records in the device queue. Before
             // the flushes, so that one `fdatasync` covers both the records and a truncation.
             prealloc.plan(segments, cx);
-            durable.plan(segments, acks.wanted(), prealloc.rate(), cx);
+            durable.plan_flushes(segments, acks.wanted(), prealloc.rate(), cx);
             if let Some(mode) = self.journal.filter(|_| !cx.config.direct) {
                 durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), cx);
             }

@@ -161,7 +161,7 @@ impl Writer {
     }
 
     #[inline(always)]
-    pub fn stage(&mut self, append: StagedAppend) {
+    pub fn push(&mut self, append: StagedAppend) {
         self.staged.push_back(append);
     }
 
@@ -180,7 +180,7 @@ impl Writer {
     }
 
     /// Submits the writes that are due. If there are new ones, returns the offset that they reach.
-    pub fn plan(
+    pub fn plan_writes(
         &mut self,
         segments: &Segments,
         state: WriteConditions,

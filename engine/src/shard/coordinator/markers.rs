@@ -41,7 +41,7 @@ struct MarkerMail {
 
 impl PendingMarkers {
     /// Stages markers. Returns true if the reply was sent already, because none was staged.
-    pub fn append<I: Io>(
+    pub fn append_markers<I: Io>(
         &mut self,
         refs: &mut ShardRefs<'_, I>,
         markers: &[PartitionMarker],
@@ -52,7 +52,7 @@ impl PendingMarkers {
         for (at, marker) in markers.iter().enumerate() {
             let waiter = marker_waiter(self.next_number);
             self.next_number += 1;
-            let result = stage(refs, *marker, waiter);
+            let result = stage_marker(refs, *marker, waiter);
             if matches!(result, Ok(true)) {
                 self.staged.insert(waiter, (number, at));
                 mail.unacked += 1;
@@ -86,7 +86,7 @@ impl PendingMarkers {
 }
 
 /// Returns true if the marker is staged, and false if the transaction has ended without it.
-fn stage<I: Io>(
+fn stage_marker<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     PartitionMarker { handle, producer_id, epoch, commit }: PartitionMarker,
     waiter: Waiter,

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use super::grants::{Grants, StagedEnd};
 use crate::io::drive_budget::{DriveBudget, DrivePermit};
 use crate::log::{Partition, PartitionState};
-use crate::policy::FlushPolicy;
 use crate::types::{Handle, Micros};
 
 /// A connection's appends are bulk beyond this rate (4 MB/s), or a burst of this many bytes.
@@ -48,15 +47,6 @@ impl AppendMeter {
         // send the next one to its end.
         self.permit.is_some() || self.empty_at_with(bytes, now).0 - now.0 > burst.0
     }
-}
-
-/// Returns true if a policy flushes each append within a millisecond.
-#[inline]
-pub(in crate::shard) fn flushes_at_once(policy: FlushPolicy) -> bool {
-    matches!(
-        policy,
-        FlushPolicy::Each | FlushPolicy::Dsync | FlushPolicy::Group { linger: Micros(..=1_000) }
-    )
 }
 
 /// The appends that one drive has admitted, and that are not durable yet.
@@ -168,7 +158,7 @@ impl AppendAdmission {
         let is_durable = |end: &StagedEnd| {
             let log = log_of(end.handle).filter(|log| *log.state() == PartitionState::Open)?;
             let is_coming = end.offset <= log.staged_end()
-                && (flushes_at_once(log.policy()) || log.awaits_write_back());
+                && (log.policy().flushes_at_once() || log.awaits_write_back());
             is_coming.then(|| end.offset <= log.durable_end())
         };
         if let Some((end, since)) = self.sampled {

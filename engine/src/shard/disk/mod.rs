@@ -46,7 +46,7 @@ use read_budget::ReadBudget;
 use stop_flushes::Released;
 use streamed_reads::StreamedReads;
 
-pub(super) use admission::{AppendMeter, flushes_at_once};
+pub(super) use admission::AppendMeter;
 pub(super) use flush_queue::LogOp;
 pub use flushes::workers_for_drives;
 pub(super) use grants::StagedEnd;

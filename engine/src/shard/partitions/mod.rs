@@ -280,7 +280,7 @@ impl Partitions {
         &mut self.early_batches
     }
 
-    /// Schedules a partition for the next [`Partitions::plan`].
+    /// Schedules a partition for the next [`Partitions::plan_scheduled`].
     fn schedule(&mut self, slot: u32) {
         if let Some(partition) = self.get(slot) {
             partition.log_mut().request_plan();

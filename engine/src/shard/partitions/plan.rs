@@ -107,7 +107,7 @@ impl Partitions {
     }
 
     /// Plans every scheduled partition, and submits the resulting operations.
-    pub fn plan<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
+    pub fn plan_scheduled<I: Io>(&mut self, cx: &mut Context<'_, I>, log_events: &mut LogEvents) {
         self.bound_open_files(cx.config.files_max);
         let (now, wall) = (cx.events.now(), cx.events.wall());
         self.memory.check(

@@ -14,7 +14,7 @@ use crate::shard::response::refusals::{code_of_failure, reason_of_failure};
 use crate::types::Offset;
 
 #[inline(always)]
-pub(in crate::shard) fn response(
+pub(in crate::shard) fn ack_response(
     ack: &LogAck,
     log_start: Offset,
     request: &RequestState,

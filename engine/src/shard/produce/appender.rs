@@ -3,7 +3,7 @@
 use crate::io::Io;
 use crate::shard::connections::AdmissionState;
 use crate::shard::context::Context;
-use crate::shard::disk::{StagedEnd, flushes_at_once};
+use crate::shard::disk::StagedEnd;
 use crate::shard::partitions::OpenPartition;
 use crate::shard::work::{Continuation, cost};
 use crate::types::Handle;
@@ -26,7 +26,7 @@ pub(in crate::shard) struct Appender<'a> {
 impl Appender<'_> {
     /// Returns `None` if a step of this cost may stage `bytes` now. The caller charges the cost.
     #[inline(always)]
-    pub(super) fn delay<I: Io>(
+    pub(super) fn admission_delay<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &OpenPartition,
@@ -38,7 +38,7 @@ impl Appender<'_> {
             return Some(Delay::Backpressure);
         }
         let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
-        let is_admitted = if flushes_at_once(partition.log().config().flush) {
+        let is_admitted = if partition.log().config().flush.flushes_at_once() {
             cx.disk.appends(drive).admit(meter, partition.handle(), bytes, now)
         } else {
             let dirty_bytes = || partition.dirty_bytes() + bytes as u64;
@@ -62,7 +62,7 @@ impl Appender<'_> {
     }
 
     #[inline(always)]
-    pub(super) fn staged<I: Io>(
+    pub(super) fn charge_drive<I: Io>(
         self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
@@ -78,7 +78,7 @@ impl Appender<'_> {
         {
             cx.work.charge(cost::COLD_PARTITION);
         }
-        if flushes_at_once(partition.log().config().flush) {
+        if partition.log().config().flush.flushes_at_once() {
             cx.disk.appends(drive).charge(meter, end, bytes, now);
         } else if is_paced(cx, partition) {
             partition.count_dirty(bytes);

@@ -152,7 +152,7 @@ impl CodecStep {
         if predicted > cx.work.step_max() || !is_repeatable {
             return None;
         }
-        if let Some(delay) = appender.delay(cx, partition, batches.len(), predicted) {
+        if let Some(delay) = appender.admission_delay(cx, partition, batches.len(), predicted) {
             return Some(CodecOutcome::Delayed(delay));
         }
         // The margin spares most batches that expand more than the last one a second attempt.
@@ -192,7 +192,7 @@ impl WaitingAppend {
         };
         let stored = valid.recompressed.as_deref_mut().unwrap_or(batches);
         let cost = cost::append(stored.len());
-        if let Some(delay) = appender.delay(cx, partition, stored.len(), cost) {
+        if let Some(delay) = appender.admission_delay(cx, partition, stored.len(), cost) {
             return Ok(CodecOutcome::Delayed(delay));
         }
         cx.work.charge(cost);

@@ -73,8 +73,9 @@ impl Produce {
         self.codec_step.codecs()
     }
 
+    /// Finds the partition, and stages the append in it. Every refusal is counted here.
     #[inline]
-    pub fn append<I: Io>(
+    pub fn stage_in_partition<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         partitions: &mut Partitions,
@@ -94,7 +95,7 @@ impl Produce {
             let batch = is_copied
                 .then(|| takeover::preview(partition, &frame[append.batches_at..]))
                 .flatten();
-            let staged = self.stage(cx, partition, append, appender, frame);
+            let staged = self.validate_and_stage(cx, partition, append, appender, frame);
             if let (Some(batch), Err(_)) = (batch, &staged) {
                 partition.log_mut().note_refused(batch);
             }
@@ -107,7 +108,7 @@ impl Produce {
     }
 
     /// Validates the batches and stages them in the log.
-    fn stage<I: Io>(
+    fn validate_and_stage<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,
@@ -131,7 +132,9 @@ impl Produce {
             }
         } else {
             let delay = match &mut appender {
-                Some(appender) => appender.delay(cx, partition, bytes, cost::append(bytes)),
+                Some(appender) => {
+                    appender.admission_delay(cx, partition, bytes, cost::append(bytes))
+                }
                 None => (!partition.log().can_accept(bytes)).then_some(Delay::Backpressure),
             };
             if let Some(delay) = delay {
@@ -145,16 +148,16 @@ impl Produce {
             check_client(partition, &frame, &checked, &limits)?;
         }
         let (stored_bytes, end) = (frame.len(), partition.log().staged_end());
-        let outcome = self.stage_valid(cx, partition, append, frame, checked, bytes as u64);
+        let outcome = self.append_to_log(cx, partition, append, frame, checked, bytes as u64);
         if let Some(appender) = appender.filter(|_| partition.log().staged_end() > end) {
-            appender.staged(cx, partition, append.handle, stored_bytes);
+            appender.charge_drive(cx, partition, append.handle, stored_bytes);
         }
         Ok(outcome)
     }
 
     /// Stages valid batches, which were received as `bytes`.
     #[inline(always)]
-    fn stage_valid<I: Io>(
+    fn append_to_log<I: Io>(
         &mut self,
         cx: &mut Context<'_, I>,
         partition: &mut OpenPartition,

@@ -2,7 +2,7 @@
 //! the result on its connection.
 
 use super::appender::{Appender, Delay};
-use super::{Append, ProduceOutcome, refuse};
+use super::{Append, Produce, ProduceOutcome, refuse};
 use crate::errors::ErrorCode;
 use crate::format::batch::{ATTRIBUTES, Attributes};
 use crate::io::Io;
@@ -11,9 +11,9 @@ use crate::metrics::counters::RefusedFor;
 use crate::protocol::api::{BODY_AT, Message, RequestHeader};
 use crate::protocol::produce::{BATCHES_AT, ProduceRequest};
 use crate::request_error::RequestError;
-use crate::shard::Parts;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::connections::verification::TransactionClaim;
+use crate::shard::coordinator::forward::Forwarder;
 use crate::shard::coordinator::verify::{PartitionBatches, Verification, verify};
 use crate::shard::event_loop::ids::ConnId;
 use crate::shard::refs::ShardRefs;
@@ -40,9 +40,10 @@ pub(in crate::shard) struct ClientAppend<'a> {
 
 /// Handles a native produce request. Returns false if its connection has to retry it.
 #[inline]
-pub(in crate::shard) fn append_native<I: Io>(
+pub(in crate::shard) fn parse_native_append<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    produce: &mut Produce,
+    forwarder: &mut Forwarder,
     conn: ConnId,
     header: RequestHeader,
     frame: Slice,
@@ -55,21 +56,22 @@ pub(in crate::shard) fn append_native<I: Io>(
         Ok(ProduceRequest { handle, ack: level, batches }) => {
             let claim = is_transactional(batches).then_some(&NATIVE_CLAIM);
             let request = ClientAppend { conn, header, handle, level, claim };
-            return append(refs, parts, request, frame, std::iter::empty());
+            return verify_and_stage(refs, produce, forwarder, request, frame, std::iter::empty());
         }
         Err(error) => error.to_string(),
     };
     let error = RequestError::new(ErrorCode::InvalidRequest, why);
     let outcome = refuse(&mut refs.cx, RefusedFor::Invalid, error);
-    queue(refs, conn, header, outcome)
+    queue_outcome(refs, conn, header, outcome)
 }
 
 /// Verifies and stages in one step, so that no marker comes between the two. The `later` batches of
 /// the request share a question to the coordinator. Returns false if the connection has to retry.
 #[inline]
-pub(in crate::shard) fn append<'a, I: Io>(
+pub(in crate::shard) fn verify_and_stage<'a, I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    produce: &mut Produce,
+    forwarder: &mut Forwarder,
     ClientAppend { conn, header, handle, level, claim }: ClientAppend<'_>,
     frame: Slice,
     later: impl Iterator<Item = (Handle, &'a [u8])>,
@@ -79,23 +81,23 @@ pub(in crate::shard) fn append<'a, I: Io>(
     let verification = claim.map_or(Verification::Passed, |claim| {
         let next = PartitionBatches { handle, bytes: &frame[batches_at..] };
         let later = later.map(|(handle, bytes)| PartitionBatches { handle, bytes });
-        verify(refs, parts.forwarder, conn, claim, next, later)
+        verify(refs, forwarder, conn, claim, next, later)
     });
     let outcome = match verification {
         Verification::Passed => {
             let append = Append { handle, level, waiter, batches_at, is_kafka };
             let later = Continuation::Requests(conn);
             let appender = refs.connections.admission(conn).map(|state| Appender { later, state });
-            parts.produce.append(&mut refs.cx, refs.partitions, append, appender, frame)
+            produce.stage_in_partition(&mut refs.cx, refs.partitions, append, appender, frame)
         }
         Verification::Refused(error) => refuse(&mut refs.cx, RefusedFor::Invalid, error),
         Verification::Pending => ProduceOutcome::Delayed(Delay::Backpressure, frame),
     };
-    queue(refs, conn, header, outcome)
+    queue_outcome(refs, conn, header, outcome)
 }
 
 #[inline(always)]
-fn queue<I: Io>(
+fn queue_outcome<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     conn: ConnId,
     header: Option<RequestHeader>,

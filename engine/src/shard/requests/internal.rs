@@ -1,4 +1,4 @@
-//! Runs the appends and reads of `internal.rs`. An internal append is validated like a client's,
+//! Runs the appends and reads of `messages::internal`. An internal append is validated like a client's,
 //! needs neither a grant nor a sequence, and is always acked as durable.
 
 use std::collections::{HashMap, VecDeque};
@@ -45,7 +45,7 @@ pub(in crate::shard) struct InternalRequests {
 impl InternalRequests {
     /// Queues an append. Its copy may exceed the pool's limit: producers that fill the pool must
     /// not block offset commits.
-    pub fn append<I: Io>(
+    pub fn queue_append<I: Io>(
         &mut self,
         refs: &ShardRefs<'_, I>,
         handle: Handle,
@@ -69,7 +69,7 @@ impl InternalRequests {
             let waiter = self.free_waiter();
             let append =
                 Append { handle, level: AckLevel::Durable, waiter, batches_at: 0, is_kafka: false };
-            match produce.append(&mut refs.cx, refs.partitions, append, None, batch) {
+            match produce.stage_in_partition(&mut refs.cx, refs.partitions, append, None, batch) {
                 ProduceOutcome::Staged { .. } | ProduceOutcome::ForgottenDuplicate => {
                     drop(self.staged.insert(waiter, reply))
                 }

@@ -1,5 +1,5 @@
-//! Dispatches requests: Kafka's to `kafka/`, native ones to the part that handles them. The small
-//! native requests are handled here: hello, metadata, flush, delete records, roll and epoch end.
+//! Dispatches the native requests. The small ones are handled here: hello, metadata, flush, delete
+//! records, roll and epoch end.
 //!
 //! Requests about topics and metrics are forwarded to the control thread. Its response arrives in
 //! the mailbox, so the shard never blocks.
@@ -7,6 +7,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::sync::LazyLock;
 
+use super::Handlers;
 use super::kafka;
 use crate::access::Operation::Describe;
 use crate::errors::ErrorCode;
@@ -30,339 +31,273 @@ use crate::protocol::offsets::{
 use crate::request_error::{RequestError, parse};
 use crate::shard::connections::queue::RequestState;
 use crate::shard::connections::queued_fetch::QueuedFetch;
+use crate::shard::context::Context;
 use crate::shard::coordinator::native;
-use crate::shard::event_loop::ids::{ConnId, RequestId};
+use crate::shard::event_loop::ids::ConnId;
 use crate::shard::event_loop::stalls::Activity;
 use crate::shard::fetch::search::Search;
+use crate::shard::guard;
 use crate::shard::produce::count_refused;
-use crate::shard::produce::request::append_native;
+use crate::shard::produce::request::parse_native_append;
+use crate::shard::refs::ShardRefs;
 use crate::shard::response::Response;
 use crate::shard::work::{Continuation, cost};
-use crate::shard::{Shard, guard};
 use crate::types::Handle;
 
 /// The random number by which clients know that two shards belong to the same process.
 static RUN_ID: LazyLock<u64> =
     LazyLock::new(|| RandomState::new().hash_one(0u8) & features::RUN_ID);
 
-impl<I: Io> Shard<I> {
-    /// Gives each connection with requests a light turn, and then resumes suspended work.
-    pub(in crate::shard) fn handle_requests(&mut self) {
-        self.work.begin_requests();
-        for _ in 0..self.connections.to_read() {
-            if !self.work.begin_turn() {
-                break;
-            }
-            let Some(id) = self.connections.next_to_read() else { break };
-            self.handle_requests_of(id);
+/// Handles one native frame. Returns false if its connection is paused or closed. Inlined, the
+/// setup of all its branches would be hoisted out of the caller's loop, and always be paid.
+#[inline(never)]
+pub(super) fn handle_native<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    handlers: &mut Handlers,
+    id: ConnId,
+    frame: Slice,
+) -> bool {
+    let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
+    let Ok((header, body)) = split else {
+        refs.connections.close(&mut refs.cx, id);
+        return false;
+    };
+    let (admitted, rights) = (header.admit(body.len()), refs.rights(id));
+    if let Ok(api) = admitted
+        && !rights.is_unrestricted()
+        && let Err(error) = guard::native::check(&rights, refs.cx.catalogue, api, body)
+    {
+        if api == Api::Produce {
+            count_refused(&mut refs.cx, RefusedFor::Invalid);
         }
-        if self.offload.has_jobs() {
-            self.resume_offloaded();
-        }
-        if let Some(end) = self.work.open_backlog() {
-            while let Some(next) = self.work.next_of_backlog(end) {
-                self.metrics.count(|sum| sum.backlog_turns += 1);
-                self.resume(next);
-            }
-        }
-        let (refs, parts) = &mut self.split();
-        parts.produce.time_staged(&mut refs.cx);
+        respond(refs, id, header, error.into());
+        return true;
     }
-
-    #[inline(never)]
-    fn resume_offloaded(&mut self) {
-        let Some(finished) = self.offload.next_finished(self.produce.codecs()) else { return };
-        // The next job may have finished too, with the same wake-up.
-        self.events.stay_awake();
-        while let Some(next) = self.offload.next_waiting() {
-            self.resume(next);
+    match admitted {
+        Ok(Api::Produce) => {
+            return parse_native_append(
+                refs,
+                &mut handlers.produce,
+                &mut handlers.forwarder,
+                id,
+                header,
+                frame,
+            );
         }
-        self.resume(finished);
-    }
-
-    #[inline(never)]
-    fn resume(&mut self, suspended: Continuation) {
-        let (refs, parts) = &mut self.split();
-        match suspended {
-            Continuation::Requests(id) => {
-                refs.connections.resume_requests(id);
-                return self.handle_requests_of(id);
-            }
-            Continuation::Send(id) => refs.connections.resume_send(&mut refs.cx, id),
-            Continuation::Task(_, id) => parts.fetches.resume(refs, id),
+        Ok(Api::Groups) => {
+            return kafka::wrapped::handle(refs, &mut handlers.forwarder, id, header, frame);
         }
-        self.events.end_step(Activity::Reads(suspended.conn()));
-    }
-
-    #[inline(always)]
-    fn handle_requests_of(&mut self, id: ConnId) {
-        let is_kafka = self.connections.kafka(id).is_some();
-        loop {
-            let (refs, _) = &mut self.split();
-            let Some(frame) = refs.connections.next_request(&mut refs.cx, id) else { break };
-            let may_continue = if is_kafka {
-                let (refs, parts) = &mut self.split();
-                kafka::handle(refs, parts, id, frame)
-            } else {
-                self.handle_native(id, frame)
-            };
-            if !may_continue {
-                break;
-            }
+        Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
+            return handle_producer(refs, handlers, id, header, api, frame, rights);
         }
-        // The other requests have timed themselves.
-        if self.work.has_exceeded_turn() {
-            self.events.end_step(Activity::Appends(id));
+        Ok(Api::Metadata) => return handle_metadata(refs, id, header, frame, &rights),
+        Ok(api) => {
+            if let Err(error) =
+                handle_api(refs, handlers, id, header, api, &frame[BODY_AT..], rights)
+            {
+                respond(refs, id, header, error.into());
+            }
+            refs.cx.events.end_step(Activity::Native(id, api));
         }
-    }
-
-    /// Handles one native frame. Returns false if its connection is paused or closed. Inlined, the
-    /// setup of all its branches would be hoisted out of the caller's loop, and always be paid.
-    #[inline(never)]
-    fn handle_native(&mut self, id: ConnId, frame: Slice) -> bool {
-        let split = RequestHeader::split(&Frame { content: &frame[PREFIX..] });
-        let Ok((header, body)) = split else {
-            let (refs, _) = &mut self.split();
-            refs.connections.close(&mut refs.cx, id);
-            return false;
-        };
-        let (admitted, rights) = (header.admit(body.len()), self.split().0.rights(id));
-        if let Ok(api) = admitted
-            && !rights.is_unrestricted()
-            && let Err(error) = guard::native::check(&rights, &self.catalogue, api, body)
-        {
-            if api == Api::Produce {
-                count_refused(&mut self.split().0.cx, RefusedFor::Invalid);
-            }
-            self.respond(id, header, error.into());
-            return true;
-        }
-        match admitted {
-            Ok(Api::Produce) => {
-                let (refs, parts) = &mut self.split();
-                return append_native(refs, parts, id, header, frame);
-            }
-            Ok(Api::Groups) => {
-                let (refs, parts) = &mut self.split();
-                return kafka::wrapped::handle(refs, parts.forwarder, id, header, frame);
-            }
-            Ok(api @ (Api::InitProducer | Api::EndTransaction)) => {
-                return self.handle_producer(id, header, api, frame, rights);
-            }
-            Ok(Api::Metadata) => return self.handle_metadata(id, header, frame, &rights),
-            Ok(api) => {
-                if let Err(error) = self.handle_api(id, header, api, &frame[BODY_AT..], rights) {
-                    self.respond(id, header, error.into());
+        Err(refusal) => {
+            let error = RequestError::new(refusal.code, &refusal.message);
+            respond(refs, id, header, error.with_detail(refusal.detail).into());
+            if refusal.close {
+                if !refs.connections.withholds_responses() {
+                    refs.connections.send(&mut refs.cx, id);
                 }
-                self.events.end_step(Activity::Native(id, api));
-            }
-            Err(refusal) => {
-                let error = RequestError::new(refusal.code, &refusal.message);
-                self.respond(id, header, error.with_detail(refusal.detail).into());
-                if refusal.close {
-                    let (refs, _) = &mut self.split();
-                    if !refs.connections.withholds_responses() {
-                        refs.connections.send(&mut refs.cx, id);
-                    }
-                    refs.connections.close_because(&mut refs.cx, id, &refusal.message);
-                    return false;
-                }
+                refs.connections.close_because(&mut refs.cx, id, &refusal.message);
+                return false;
             }
         }
-        true
     }
+    true
+}
 
-    /// Handles "init producer" and "end transaction". Returns false under backpressure.
-    fn handle_producer(
-        &mut self,
-        id: ConnId,
-        header: RequestHeader,
-        api: Api,
-        frame: Slice,
-        rights: Rights,
-    ) -> bool {
-        let handled = match native::request(api, &frame[BODY_AT..]) {
-            Ok(Some(request)) => {
-                let (refs, parts) = &mut self.split();
-                return parts.forwarder.forward_translated(refs, id, header, request, frame);
-            }
-            Ok(None) => self.handle_api(id, header, api, &frame[BODY_AT..], rights),
-            Err(error) => Err(error),
-        };
-        if let Err(error) = handled {
-            self.respond(id, header, error.into());
+/// Handles "init producer" and "end transaction". Returns false under backpressure.
+fn handle_producer<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    handlers: &mut Handlers,
+    id: ConnId,
+    header: RequestHeader,
+    api: Api,
+    frame: Slice,
+    rights: Rights,
+) -> bool {
+    let handled = match native::request(api, &frame[BODY_AT..]) {
+        Ok(Some(request)) => {
+            return handlers.forwarder.forward_translated(refs, id, header, request, frame);
         }
-        true
+        Ok(None) => handle_api(refs, handlers, id, header, api, &frame[BODY_AT..], rights),
+        Err(error) => Err(error),
+    };
+    if let Err(error) = handled {
+        respond(refs, id, header, error.into());
     }
+    true
+}
 
-    /// Queues a request, with or without its response. After an error nothing is queued.
-    fn handle_api(
-        &mut self,
-        id: ConnId,
-        header: RequestHeader,
-        api: Api,
-        body: &[u8],
-        rights: Rights,
-    ) -> Result<(), RequestError> {
-        let (now, waiter) = (self.events.now(), self.connections.next_waiter(id));
-        match api {
-            Api::Hello => {
-                let HelloRequest { token, .. } = parse(api, body)?;
-                if token.is_some() && !rights.is_unrestricted() {
-                    let why = "a login must be the first request of its connection";
-                    return Err(RequestError::new(ErrorCode::IllegalSaslState, why));
-                }
-                self.respond(id, header, self.hello());
+/// Queues a request, with or without its response. After an error nothing is queued.
+fn handle_api<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    handlers: &mut Handlers,
+    id: ConnId,
+    header: RequestHeader,
+    api: Api,
+    body: &[u8],
+    rights: Rights,
+) -> Result<(), RequestError> {
+    let (now, waiter) = (refs.cx.events.now(), refs.connections.next_waiter(id));
+    match api {
+        Api::Hello => {
+            let HelloRequest { token, .. } = parse(api, body)?;
+            if token.is_some() && !rights.is_unrestricted() {
+                let why = "a login must be the first request of its connection";
+                return Err(RequestError::new(ErrorCode::IllegalSaslState, why));
             }
-            Api::Fetch => {
-                let request: DeferrableFetch<'_> = parse(api, body)?;
-                let bytes_max = self.config.fetch_bytes_max;
-                let fetch = QueuedFetch::native(&request, header.correlation, bytes_max);
-                let (refs, parts) = &mut self.split();
-                parts.fetches.queue(refs, id, Some(header), fetch);
-            }
-            Api::ListOffsets => {
-                let request: ListOffsetsRequest = parse(api, body)?;
-                let queued = self.push(id, header, RequestState::Deferred);
-                self.start_search(Search::offset(queued, &request));
-            }
-            Api::Aborted => {
-                let request: AbortedRequest = parse(api, body)?;
-                let queued = self.push(id, header, RequestState::Deferred);
-                self.start_search(Search::aborted(queued, &request));
-            }
-            Api::Flush => {
-                let FlushRequest { handle } = parse(api, body)?;
-                self.with_log(handle, |log| log.flush(waiter, now))?;
-                self.push(id, header, RequestState::Flush);
-            }
-            Api::DeleteRecords => {
-                let DeleteRecordsRequest { handle, before } = parse(api, body)?;
-                self.with_log(handle, |log| log.delete_records(before, waiter, now))??;
-                self.push(id, header, RequestState::DeleteRecords);
-            }
-            Api::Roll => {
-                let (RollRequest { handle }, wall) = (parse(api, body)?, self.events.wall());
-                let base = self.with_log(handle, |log| log.roll(wall))?.map_err(roll_error)?;
-                self.respond(id, header, Response::native(&RollResponse { base }));
-            }
-            Api::EpochEnd => {
-                let EpochEndRequest { handle, epoch } = parse(api, body)?;
-                let found = self.with_log(handle, |log| log.end_offset_for_epoch(epoch))?;
-                let (epoch, end) = found.map_or((-1, -1), |(epoch, end)| (epoch, end.get()));
-                self.respond(id, header, Response::native(&EpochEndResponse { epoch, end }));
-            }
-            _ if !self.control.has_room() => return Err(control_is_busy()),
-            _ => {
-                self.push(id, header, RequestState::Deferred);
-                let (from, body) = (ReturnAddress { shard: self.config.id, waiter }, body.to_vec());
-                self.control.send(ToDispatcher::Native { from, api: header.api, body, rights });
-            }
+            let response = hello(refs, handlers.fetches.reads_remote());
+            respond(refs, id, header, response);
         }
-        Ok(())
-    }
-
-    fn hello(&self) -> Response {
-        let hello = &self.config.hello;
-        let shards = hello.shards.iter().map(|(host, port)| ShardAddress { host, port: *port });
-        Response::native(&HelloResponse {
-            server: &hello.server,
-            features: features::DELETE_RECORDS
-                | features::IDEMPOTENCE
-                | features::ABORTED_TRANSACTIONS
-                | features::GROUPS
-                | features::TRANSACTIONS
-                | if self.fetches.reads_remote() { features::REMOTE_READS } else { 0 }
-                | if self.partitions.lease().is_some() { features::FAILOVER } else { 0 }
-                | *RUN_ID,
-            limits: Limits {
-                frame_bytes_max: self.config.frame_bytes_max,
-                in_flight_max: self.config.in_flight_max as u32,
-                fetch_bytes_max: self.config.fetch_bytes_max as u32,
-            },
-            engine: &hello.engine,
-            flush_policy: &hello.flush_policy,
-            policy_level: hello.policy_level,
-            promise: &hello.promise,
-            shard: self.config.id,
-            shards: shards.collect(),
-        })
-    }
-
-    /// Returns false if the response has to wait for memory or for the budget.
-    #[inline(never)]
-    fn handle_metadata(
-        &mut self,
-        id: ConnId,
-        header: RequestHeader,
-        frame: Slice,
-        rights: &Rights,
-    ) -> bool {
-        let request = parse(Api::Metadata, &frame[BODY_AT..]);
-        let rows = match &request {
-            Ok(MetadataRequest::All) => self.catalogue.partitions(),
-            Ok(MetadataRequest::Names(names)) => {
-                self.catalogue.partitions_of(names.iter().copied())
-            }
-            Err(_) => 0,
-        };
-        let (refs, _) = &mut self.split();
-        if refs.connections.lacks_memory_for(&mut refs.cx, rows, &frame) {
-            refs.connections.pause_reading(&mut refs.cx, id, frame);
-            return false;
+        Api::Fetch => {
+            let request: DeferrableFetch<'_> = parse(api, body)?;
+            let bytes_max = refs.cx.config.fetch_bytes_max;
+            let fetch = QueuedFetch::native(&request, header.correlation, bytes_max);
+            handlers.fetches.queue(refs, id, Some(header), fetch);
         }
-        if !self.work.spend(rows as u64 * cost::NATIVE_METADATA_ROW, Continuation::Requests(id)) {
-            self.connections.suspend_frame(id, frame);
-            return false;
+        Api::ListOffsets => {
+            let request: ListOffsetsRequest = parse(api, body)?;
+            let queued = refs.connections.push(id, Some(header), RequestState::Deferred);
+            handlers.fetches.start_search(refs, Search::offset(queued, &request));
         }
-        self.respond(
-            id,
-            header,
-            request.map_or_else(Response::from, |it| self.metadata(&it, rights)),
-        );
-        self.events.end_step(Activity::Native(id, Api::Metadata));
-        true
+        Api::Aborted => {
+            let request: AbortedRequest = parse(api, body)?;
+            let queued = refs.connections.push(id, Some(header), RequestState::Deferred);
+            handlers.fetches.start_search(refs, Search::aborted(queued, &request));
+        }
+        Api::Flush => {
+            let FlushRequest { handle } = parse(api, body)?;
+            with_log(refs, handle, |log| log.flush(waiter, now))?;
+            refs.connections.push(id, Some(header), RequestState::Flush);
+        }
+        Api::DeleteRecords => {
+            let DeleteRecordsRequest { handle, before } = parse(api, body)?;
+            with_log(refs, handle, |log| log.delete_records(before, waiter, now))??;
+            refs.connections.push(id, Some(header), RequestState::DeleteRecords);
+        }
+        Api::Roll => {
+            let (RollRequest { handle }, wall) = (parse(api, body)?, refs.cx.events.wall());
+            let base = with_log(refs, handle, |log| log.roll(wall))?.map_err(roll_error)?;
+            respond(refs, id, header, Response::native(&RollResponse { base }));
+        }
+        Api::EpochEnd => {
+            let EpochEndRequest { handle, epoch } = parse(api, body)?;
+            let found = with_log(refs, handle, |log| log.end_offset_for_epoch(epoch))?;
+            let (epoch, end) = found.map_or((-1, -1), |(epoch, end)| (epoch, end.get()));
+            respond(refs, id, header, Response::native(&EpochEndResponse { epoch, end }));
+        }
+        _ if !refs.cx.control.has_room() => return Err(control_is_busy()),
+        _ => {
+            refs.connections.push(id, Some(header), RequestState::Deferred);
+            let (from, body) = (ReturnAddress { shard: refs.cx.config.id, waiter }, body.to_vec());
+            refs.cx.control.send(ToDispatcher::Native { from, api: header.api, body, rights });
+        }
     }
+    Ok(())
+}
 
-    fn metadata(&self, request: &MetadataRequest<'_>, rights: &Rights) -> Response {
-        let catalogue = &self.catalogue;
-        let find = |name| match (rights.check_topic(Describe, name), catalogue.topic(name)) {
-            (Err(denied), _) => missing(name, denied.code()),
-            (_, Some(topic)) => known(topic),
-            (_, None) => unknown(name),
-        };
-        let topics = match request {
-            MetadataRequest::All => rights.topics(catalogue).map(|topic| known(topic)).collect(),
-            MetadataRequest::Names(names) => names.iter().copied().map(find).collect(),
-        };
-        let (cluster_id, server_id) = (&self.config.hello.cluster_id, self.config.hello.node_id);
-        Response::native(&MetadataResponse { cluster_id, server_id, topics })
-    }
+fn hello<I: Io>(refs: &ShardRefs<'_, I>, reads_remote: bool) -> Response {
+    let hello = &refs.cx.config.hello;
+    let shards = hello.shards.iter().map(|(host, port)| ShardAddress { host, port: *port });
+    Response::native(&HelloResponse {
+        server: &hello.server,
+        features: features::DELETE_RECORDS
+            | features::IDEMPOTENCE
+            | features::ABORTED_TRANSACTIONS
+            | features::GROUPS
+            | features::TRANSACTIONS
+            | if reads_remote { features::REMOTE_READS } else { 0 }
+            | if refs.partitions.lease().is_some() { features::FAILOVER } else { 0 }
+            | *RUN_ID,
+        limits: Limits {
+            frame_bytes_max: refs.cx.config.frame_bytes_max,
+            in_flight_max: refs.cx.config.in_flight_max as u32,
+            fetch_bytes_max: refs.cx.config.fetch_bytes_max as u32,
+        },
+        engine: &hello.engine,
+        flush_policy: &hello.flush_policy,
+        policy_level: hello.policy_level,
+        promise: &hello.promise,
+        shard: refs.cx.config.id,
+        shards: shards.collect(),
+    })
+}
 
-    fn start_search(&mut self, search: Search) {
-        let (refs, parts) = &mut self.split();
-        parts.fetches.start_search(refs, search);
+/// Returns false if the response has to wait for memory or for the budget.
+#[inline(never)]
+fn handle_metadata<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    id: ConnId,
+    header: RequestHeader,
+    frame: Slice,
+    rights: &Rights,
+) -> bool {
+    let request = parse(Api::Metadata, &frame[BODY_AT..]);
+    let rows = match &request {
+        Ok(MetadataRequest::All) => refs.cx.catalogue.partitions(),
+        Ok(MetadataRequest::Names(names)) => refs.cx.catalogue.partitions_of(names.iter().copied()),
+        Err(_) => 0,
+    };
+    if refs.connections.lacks_memory_for(&mut refs.cx, rows, &frame) {
+        refs.connections.pause_reading(&mut refs.cx, id, frame);
+        return false;
     }
+    if !refs.cx.work.spend(rows as u64 * cost::NATIVE_METADATA_ROW, Continuation::Requests(id)) {
+        refs.connections.suspend_frame(id, frame);
+        return false;
+    }
+    let response = request.map_or_else(Response::from, |it| metadata(&refs.cx, &it, rights));
+    respond(refs, id, header, response);
+    refs.cx.events.end_step(Activity::Native(id, Api::Metadata));
+    true
+}
 
-    fn with_log<R>(
-        &mut self,
-        handle: Handle,
-        work: impl FnOnce(&mut Partition) -> R,
-    ) -> Result<R, RequestError> {
-        let (refs, _) = &mut self.split();
-        let result = refs.partitions.with(handle, |open| work(open.log_mut()));
-        result.ok_or_else(|| refs.partitions.not_open_error(&refs.cx, handle))
-    }
+fn metadata<I: Io>(
+    cx: &Context<'_, I>,
+    request: &MetadataRequest<'_>,
+    rights: &Rights,
+) -> Response {
+    let catalogue = cx.catalogue;
+    let find = |name| match (rights.check_topic(Describe, name), catalogue.topic(name)) {
+        (Err(denied), _) => missing(name, denied.code()),
+        (_, Some(topic)) => known(topic),
+        (_, None) => unknown(name),
+    };
+    let topics = match request {
+        MetadataRequest::All => rights.topics(catalogue).map(|topic| known(topic)).collect(),
+        MetadataRequest::Names(names) => names.iter().copied().map(find).collect(),
+    };
+    let (cluster_id, server_id) = (&cx.config.hello.cluster_id, cx.config.hello.node_id);
+    Response::native(&MetadataResponse { cluster_id, server_id, topics })
+}
 
-    /// Queues a request together with its response.
-    fn respond(&mut self, id: ConnId, header: RequestHeader, response: Response) {
-        let request = self.push(id, header, RequestState::Deferred);
-        self.connections.respond(request, response);
-    }
+fn with_log<I: Io, R>(
+    refs: &mut ShardRefs<'_, I>,
+    handle: Handle,
+    work: impl FnOnce(&mut Partition) -> R,
+) -> Result<R, RequestError> {
+    let result = refs.partitions.with(handle, |open| work(open.log_mut()));
+    result.ok_or_else(|| refs.partitions.not_open_error(&refs.cx, handle))
+}
 
-    fn push(&mut self, id: ConnId, header: RequestHeader, state: RequestState) -> RequestId {
-        self.connections.push(id, Some(header), state)
-    }
+/// Queues a request together with its response.
+fn respond<I: Io>(
+    refs: &mut ShardRefs<'_, I>,
+    id: ConnId,
+    header: RequestHeader,
+    response: Response,
+) {
+    let request = refs.connections.push(id, Some(header), RequestState::Deferred);
+    refs.connections.respond(request, response);
 }
 
 fn control_is_busy() -> RequestError {

@@ -42,8 +42,8 @@ const DEADLINE: Duration = Duration::from_secs(30);
 /// A probe's writes and a listing's pages get this multiple of a shorter deadline. A store may hold
 /// the losers of a race for seconds.
 const SLOW_REQUEST_FACTOR: u32 = 4;
-/// All requests share the line, and the library reports no progress. So a deadline is extended by
-/// the time that the bytes in flight take at this rate, 1 Mbit/s.
+/// All requests share the network link, and the library reports no progress. So a deadline is
+/// extended by the time that the bytes in flight take at this rate, 1 Mbit/s.
 const BYTES_PER_SECOND_MIN: u64 = 125_000;
 /// A listing that takes longer is given up, because a faulty store could page for ever.
 const LIST_DEADLINE: Duration = Duration::from_secs(1800);

@@ -5,8 +5,8 @@ use crate::messages::downloads::DownloadLink;
 use crate::shard::context::Context;
 use crate::types::Micros;
 
-/// Downloads share the line, so each takes longer the more of them run. Prefetching slows down well
-/// before a reader's chunk could be late.
+/// Downloads share the network link, so each takes longer the more of them run. Prefetching slows
+/// down well before a reader's chunk could be late.
 const FAST_DOWNLOAD: Micros = Micros(1_000_000);
 const SLOW_DOWNLOAD: Micros = Micros(2_500_000);
 const FIRST_WINDOW: usize = 2;

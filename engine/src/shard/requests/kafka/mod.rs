@@ -13,7 +13,7 @@
 //! Produce allocates nothing, unless it is so large that it is streamed. The other requests
 //! allocate their names and lists. Record batches are not copied.
 
-pub(in crate::shard) mod wrapped;
+pub(super) mod wrapped;
 
 mod metadata;
 mod offsets;
@@ -26,6 +26,7 @@ use ringlog_kafka::{
     ApiKey, Code, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
 };
 
+use super::Handlers;
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::metadata::cluster;
@@ -35,14 +36,14 @@ use crate::shard::connections::queued_fetch::{KafkaFetch, QueuedFetch};
 use crate::shard::coordinator::forward::LIGHT_BYTES_MAX;
 use crate::shard::event_loop::ids::{ConnId, RequestId};
 use crate::shard::event_loop::stalls::Activity;
+use crate::shard::guard;
 use crate::shard::refs::ShardRefs;
 use crate::shard::response::Response;
-use crate::shard::{Parts, guard};
 use crate::throttle::log_seldom;
 use metadata::Admission;
 use produce::ProduceOrigin;
 
-pub(in crate::shard) use produce::ProduceSplitter;
+pub(super) use produce::ProduceSplitter;
 
 /// The connection and the header of the request that is being handled.
 #[derive(Copy, Clone)]
@@ -53,35 +54,35 @@ struct Origin<'a> {
 }
 
 /// Handles one frame of a Kafka connection. Returns false if that is paused or closed.
-pub(in crate::shard) fn handle<I: Io>(
+pub(super) fn handle_kafka<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    handlers: &mut Handlers,
     conn: ConnId,
     frame: Slice,
 ) -> bool {
     let rights = &refs.rights(conn);
     let Some(kafka) = refs.connections.kafka(conn) else { return false };
     if let Some(staging) = kafka.take_suspended() {
-        return produce::resume(refs, parts, conn, staging, frame);
+        return produce::resume(refs, handlers, conn, staging, frame);
     }
     let produce_from = |head, is_continued| ProduceOrigin { conn, head, rights, is_continued };
     if let Some(step) = kafka.take_produce_step() {
         let origin = produce_from(step.head, !step.is_last());
-        parts.splitter.request.set(step.request);
-        return produce::handle(refs, parts, origin, frame);
+        handlers.splitter.request.set(step.request);
+        return produce::handle_produce(refs, handlers, origin, frame);
     }
     let items_max = refs.connections.limits().kafka_items_max;
-    if let Some(head) = parts.splitter.request.read(&frame, items_max) {
-        return produce::handle(refs, parts, produce_from(head, false), frame);
+    if let Some(head) = handlers.splitter.request.read(&frame, items_max) {
+        return produce::handle_produce(refs, handlers, produce_from(head, false), frame);
     }
-    handle_parsed(refs, parts, conn, frame, rights)
+    handle_parsed(refs, handlers, conn, frame, rights)
 }
 
 /// Handles a frame that is parsed into a [`Request`].
 #[inline(never)]
 fn handle_parsed<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    handlers: &mut Handlers,
     conn: ConnId,
     frame: Slice,
     rights: &Rights,
@@ -101,16 +102,18 @@ fn handle_parsed<I: Io>(
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
         Request::Produce(request) => {
-            parts.splitter.request.set(request);
+            handlers.splitter.request.set(request);
             let origin = ProduceOrigin { conn, head: origin.head, rights, is_continued: false };
-            return produce::handle(refs, parts, origin, frame);
+            return produce::handle_produce(refs, handlers, origin, frame);
         }
         Request::Fetch(request) => {
             let fetch = KafkaFetch { head: received.head, cluster, request };
             let queued = QueuedFetch::kafka(fetch, refs.cx.config.fetch_bytes_max);
-            parts.fetches.queue(refs, conn, None, queued);
+            handlers.fetches.queue(refs, conn, None, queued);
         }
-        Request::ListOffsets(request) => offsets::list(refs, parts.fetches, origin, request),
+        Request::ListOffsets(request) => {
+            offsets::list(refs, &mut handlers.fetches, origin, request)
+        }
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
         Request::DescribeProducers(request) => {
@@ -137,7 +140,7 @@ fn handle_parsed<I: Io>(
             Admission::Admitted => {
                 match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights) {
                     Some(response) => respond(refs, conn, received.head, response),
-                    None => return parts.forwarder.forward(refs, conn, None, received, frame),
+                    None => return handlers.forwarder.forward(refs, conn, None, received, frame),
                 }
             }
         },

@@ -17,15 +17,15 @@ use crate::io::buffers::Slice;
 use crate::metadata::named::{ANY_EPOCH, Named, code};
 use crate::metadata::rights::Rights;
 use crate::metrics::counters::RefusedFor;
-use crate::shard::Parts;
 use crate::shard::connections::kafka::Staging;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::connections::verification::TransactionClaim;
 use crate::shard::coordinator::forward::LIGHT_BYTES_MAX;
 use crate::shard::event_loop::ids::ConnId;
 use crate::shard::produce::count_refused;
-use crate::shard::produce::request::{ClientAppend, NEEDS_ACK, append};
+use crate::shard::produce::request::{ClientAppend, NEEDS_ACK, verify_and_stage};
 use crate::shard::refs::ShardRefs;
+use crate::shard::requests::Handlers;
 use crate::shard::response::Response;
 use crate::types::{AckLevel, Handle};
 
@@ -63,17 +63,17 @@ pub(super) struct ProduceOrigin<'a> {
 }
 
 /// Appends the batches of the request in the splitter. Returns false if one has to wait.
-pub(super) fn handle<I: Io>(
+pub(super) fn handle_produce<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    handlers: &mut Handlers,
     origin: ProduceOrigin<'_>,
     frame: Slice,
 ) -> bool {
-    let staging = split(refs, parts.splitter, origin, frame);
-    if parts.splitter.request.topics.heap_bytes() > KEPT_BYTES_MAX {
-        parts.splitter.request = FlatProduceRequest::default();
+    let staging = split(refs, &mut handlers.splitter, origin, frame);
+    if handlers.splitter.request.topics.heap_bytes() > KEPT_BYTES_MAX {
+        handlers.splitter.request = FlatProduceRequest::default();
     }
-    stage_all(refs, parts, origin.conn, staging)
+    stage_all(refs, handlers, origin.conn, staging)
 }
 
 /// Resolves the partitions, and queues the unfinished response on the connection.
@@ -139,19 +139,19 @@ fn split<I: Io>(
 /// Continues with the batch that was blocked.
 pub(super) fn resume<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    handlers: &mut Handlers,
     conn: ConnId,
     mut staging: Staging,
     batch: Slice,
 ) -> bool {
     staging.left[0].1 = Some(batch);
-    stage_all(refs, parts, conn, staging)
+    stage_all(refs, handlers, conn, staging)
 }
 
 /// Stages the batches in order. Returns false if one has to wait.
 fn stage_all<I: Io>(
     refs: &mut ShardRefs<'_, I>,
-    parts: &mut Parts<'_>,
+    handlers: &mut Handlers,
     conn: ConnId,
     mut staging: Staging,
 ) -> bool {
@@ -160,7 +160,14 @@ fn stage_all<I: Io>(
         let (level, claim) = (staging.level, staging.claim.as_deref());
         let request = ClientAppend { conn, header: None, handle, level, claim };
         let later = staging.left.iter().filter_map(|(to, batch)| Some((*to, batch.as_deref()?)));
-        if !append(refs, parts, request, batch, later) {
+        if !verify_and_stage(
+            refs,
+            &mut handlers.produce,
+            &mut handlers.forwarder,
+            request,
+            batch,
+            later,
+        ) {
             staging.left.push_front((handle, None));
             if let Some(kafka) = refs.connections.kafka(conn) {
                 kafka.suspend(staging);
@@ -173,10 +180,10 @@ fn stage_all<I: Io>(
         refs.connections.pause_until_drained(conn);
     }
     if staging.left.capacity() * size_of::<(Handle, Slice)>() <= KEPT_BYTES_MAX {
-        parts.splitter.left = staging.left;
+        handlers.splitter.left = staging.left;
     }
     if staging.claim.is_some() {
-        parts.splitter.claim = staging.claim;
+        handlers.splitter.claim = staging.claim;
     }
     true
 }
