@@ -183,8 +183,14 @@ impl TieredShard {
     fn fetch(&mut self, offset: i64) -> Option<i64> {
         let (handle, isolation) = (self.server.handles[0], Isolation::ReadUncommitted);
         let parts = Parts::List(&[FetchPart { handle, offset, last_epoch: -1, max_bytes: 100 }]);
-        let request =
-            FetchRequest { max_bytes: 100, min_bytes: 1, max_wait_ms: 0, isolation, parts };
+        let request = FetchRequest {
+            max_bytes: 100,
+            min_bytes: 1,
+            max_wait_ms: 0,
+            isolation,
+            may_defer: false,
+            parts,
+        };
         let response = self.call(&request);
         let part = FetchResponse::parse(&response.body).expect("a fetch response").parts.remove(0);
         if part.head.error != 0 || part.bytes.is_empty() {

@@ -111,6 +111,7 @@ fn the_hot_messages_allocate_nothing() {
         min_bytes: 1,
         max_wait_ms: 1,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(&parts),
     };
     let mut fetch_body = Vec::new();

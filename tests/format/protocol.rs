@@ -382,7 +382,7 @@ proptest! {
             if committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let parts = Parts::List(&parts);
         exact!(
-            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, parts },
+            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer: false, parts },
             FetchRequest
         );
     }
@@ -552,6 +552,7 @@ fn samples() -> Vec<Vec<u8>> {
         min_bytes: 1,
         max_wait_ms: 1,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(&parts),
     };
     add(&|out| fetch.encode(out));

@@ -393,6 +393,7 @@ fn fetch(page: &mut Page) {
         min_bytes: 1,
         max_wait_ms: 500,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(&[part]),
     };
     check_request("fetch", &bytes, 13, &request);

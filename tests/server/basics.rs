@@ -113,6 +113,7 @@ fn two_shards_both_work_and_no_request_crosses() {
             min_bytes: 1,
             max_wait_ms: 0,
             isolation: Isolation::ReadUncommitted,
+            may_defer: false,
             parts: Parts::List(&[part]),
         });
         let refused = socket.frame();

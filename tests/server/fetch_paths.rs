@@ -75,6 +75,7 @@ fn ask(parts: &[FetchPart], max_bytes: u32) -> FetchRequest<'_> {
         min_bytes: 1,
         max_wait_ms: 0,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(parts),
     }
 }

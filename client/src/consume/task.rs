@@ -28,9 +28,7 @@ use crate::record::Position;
 use ringlog_wire::format::record::Record;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::aborted::AbortedRequest;
-use ringlog_wire::protocol::fetch::{
-    DeferrableFetch, FetchPart, FetchRequest, FetchResponse, PartData, Parts,
-};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, PartData, Parts};
 use ringlog_wire::protocol::hello::features::REMOTE_READS;
 use ringlog_wire::protocol::metadata::MetadataRequest;
 use ringlog_wire::types::ShardId;
@@ -277,10 +275,10 @@ impl<N: Net> FetchTask<N> {
             min_bytes: 1,
             max_wait_ms: max_wait_ms as u32,
             isolation: self.subscription.rules.isolation,
+            may_defer: link.info().features & REMOTE_READS != 0,
             parts: Parts::List(&parts),
         };
-        let may_defer = link.info().features & REMOTE_READS != 0;
-        link.queue(&DeferrableFetch { request, may_defer })?;
+        link.queue(&request)?;
         Ok(())
     }
 

@@ -159,6 +159,7 @@ impl History {
             min_bytes: 1,
             max_wait_ms: 0,
             isolation: Isolation::ReadUncommitted,
+            may_defer: false,
             parts: Parts::List(&parts),
         };
         let body = client.call(owner.shard, &request).unwrap();

@@ -190,8 +190,14 @@ impl Server {
             let offset = contents.start + contents.ids.len() as i64;
             let parts = [FetchPart { handle, offset, last_epoch: -1, max_bytes }];
             let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
-            let request =
-                FetchRequest { max_bytes, min_bytes: 0, max_wait_ms: 0, isolation, parts };
+            let request = FetchRequest {
+                max_bytes,
+                min_bytes: 0,
+                max_wait_ms: 0,
+                isolation,
+                may_defer: false,
+                parts,
+            };
             let body = self.call_shard(partition, &request)?;
             let part = FetchResponse::parse(&body).unwrap().parts[0];
             if offset < part.head.start {

@@ -110,8 +110,14 @@ impl Simulation {
             let (offset, max_bytes) = (History(&fetched).end(), 1500);
             let parts = [FetchPart { handle, offset, last_epoch: -1, max_bytes }];
             let (isolation, parts) = (Isolation::ReadCommitted, Parts::List(&parts));
-            let request =
-                FetchRequest { max_bytes, min_bytes: 0, max_wait_ms: 0, isolation, parts };
+            let request = FetchRequest {
+                max_bytes,
+                min_bytes: 0,
+                max_wait_ms: 0,
+                isolation,
+                may_defer: false,
+                parts,
+            };
             let body = server.call_shard(partition, &request)?;
             let more = Entry::decode_all(FetchResponse::parse(&body).unwrap().parts[0].bytes);
             assert!(!more.is_empty(), "a consumer is stuck at offset {offset}");

@@ -87,6 +87,7 @@ fn read_log(server: &mut Server, topic: &str) -> StoredLog {
             min_bytes: 0,
             max_wait_ms: 0,
             isolation,
+            may_defer: false,
             parts,
         });
         let body = loop {

@@ -241,8 +241,14 @@ impl Process {
             let parts =
                 [FetchPart { handle: self.handle, offset, last_epoch: -1, max_bytes: 9000 }];
             let (isolation, parts) = (Isolation::ReadUncommitted, Parts::List(&parts));
-            let request =
-                FetchRequest { max_bytes: 9000, min_bytes: 0, max_wait_ms: 0, isolation, parts };
+            let request = FetchRequest {
+                max_bytes: 9000,
+                min_bytes: 0,
+                max_wait_ms: 0,
+                isolation,
+                may_defer: false,
+                parts,
+            };
             let response = self.call(model, &request)?;
             let part = FetchResponse::parse(&response.body).unwrap().parts[0];
             (contents.start, contents.end) = (part.head.start, part.head.high_watermark);

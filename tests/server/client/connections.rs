@@ -233,6 +233,7 @@ fn a_send_does_not_wait_for_a_peer_that_waits_for_us() {
         min_bytes: 1,
         max_wait_ms: 0,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(&[part]),
     };
     for _ in 0..4 {

@@ -46,6 +46,7 @@ fn ask(parts: &[FetchPart], max_bytes: u32, min_bytes: u32, wait_ms: u32) -> Fet
         min_bytes,
         max_wait_ms: wait_ms,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(parts),
     }
 }

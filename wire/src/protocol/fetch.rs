@@ -77,17 +77,10 @@ pub struct FetchRequest<'a> {
     pub min_bytes: u32,
     pub max_wait_ms: u32,
     pub isolation: Isolation,
-    pub parts: Parts<'a>,
-}
-
-/// A [`FetchRequest`] with the flag that a server with
-/// [`REMOTE_READS`](super::hello::features::REMOTE_READS) accepts.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct DeferrableFetch<'a> {
-    pub request: FetchRequest<'a>,
     /// While the first part's records are being downloaded, the server may leave that part empty
     /// and respond with the others. Otherwise the response waits for the download.
     pub may_defer: bool,
+    pub parts: Parts<'a>,
 }
 
 /// The fixed-size head of a response's part.
@@ -193,7 +186,7 @@ impl PartialEq for Parts<'_> {
 
 impl Eq for Parts<'_> {}
 
-impl<'a> Message<'a> for DeferrableFetch<'a> {
+impl<'a> Message<'a> for FetchRequest<'a> {
     #[inline]
     fn parse(body: &'a [u8]) -> Result<Self, WireError> {
         let mut reader = Reader::new(body);
@@ -207,42 +200,20 @@ impl<'a> Message<'a> for DeferrableFetch<'a> {
         let (parts, _) = reader.take("partitions", len * PART)?.as_chunks::<PART>();
         reader.end("fetch request")?;
         let parts = Parts::Wire(parts);
-        let request = FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, parts };
-        Ok(DeferrableFetch { request, may_defer })
+        Ok(FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer, parts })
     }
 
     #[inline]
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        let (request, mut writer) = (&self.request, Writer::new(out));
-        writer.u32(request.max_bytes);
-        writer.u32(request.min_bytes);
-        writer.u32(request.max_wait_ms);
-        request.isolation.write(&mut writer, "isolation")?;
+        let mut writer = Writer::new(out);
+        writer.u32(self.max_bytes);
+        writer.u32(self.min_bytes);
+        writer.u32(self.max_wait_ms);
+        self.isolation.write(&mut writer, "isolation")?;
         writer.u8(u8::from(self.may_defer));
-        writer.u16(short("partitions", request.parts.len())?);
-        request.parts.iter().for_each(|part| writer.raw(&part.bytes()));
+        writer.u16(short("partitions", self.parts.len())?);
+        self.parts.iter().for_each(|part| writer.raw(&part.bytes()));
         Ok(())
-    }
-}
-
-impl<'a> Request<'a> for DeferrableFetch<'a> {
-    const API: Api = Api::Fetch;
-    type Response<'r> = FetchResponse<'r>;
-}
-
-impl<'a> Message<'a> for FetchRequest<'a> {
-    /// Refuses a request with the flag, which this type would lose.
-    #[inline]
-    fn parse(body: &'a [u8]) -> Result<Self, WireError> {
-        match DeferrableFetch::parse(body)? {
-            DeferrableFetch { request, may_defer: false } => Ok(request),
-            _ => Err(WireError::Value { field: "reserved", got: 1 }),
-        }
-    }
-
-    #[inline]
-    fn encode(&self, out: &mut Vec<u8>) -> Result<(), WireError> {
-        DeferrableFetch { request: *self, may_defer: false }.encode(out)
     }
 }
 

@@ -93,6 +93,7 @@ pub fn fetch_request(
         min_bytes: 1,
         max_wait_ms: FETCH_WAIT_MS,
         isolation: Isolation::ReadUncommitted,
+        may_defer: false,
         parts: Parts::List(&parts),
     };
     encode_request(&request, correlation, out).expect("a topic's partitions fit a frame");

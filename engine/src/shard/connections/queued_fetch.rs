@@ -8,7 +8,7 @@ use ringlog_kafka::messages::FetchRequest;
 
 use crate::log::View;
 use crate::metadata::cluster::Cluster;
-use crate::protocol::fetch::{DeferrableFetch, FetchPart, Isolation};
+use crate::protocol::fetch::{self as native, FetchPart, Isolation};
 use crate::types::Micros;
 
 /// The longest long poll.
@@ -47,8 +47,11 @@ pub(in crate::shard) struct KafkaFetch {
 }
 
 impl QueuedFetch {
-    pub fn native(fetch: &DeferrableFetch<'_>, correlation: u32, bytes_max: usize) -> Box<Self> {
-        let request = &fetch.request;
+    pub fn native(
+        request: &native::FetchRequest<'_>,
+        correlation: u32,
+        bytes_max: usize,
+    ) -> Box<Self> {
         let wait = Micros::from_ms(u64::from(request.max_wait_ms)).min(WAIT_MAX);
         let parts: Vec<_> = request.parts.iter().collect();
         let spec = FetchSpec {
@@ -56,7 +59,7 @@ impl QueuedFetch {
             min_bytes: request.min_bytes,
             max_wait: if parts.is_empty() { Micros(0) } else { wait },
             view: view(request.isolation),
-            may_defer: fetch.may_defer,
+            may_defer: request.may_defer,
             parts,
         };
         Box::new(QueuedFetch { spec, protocol: FetchProtocol::Native { correlation } })

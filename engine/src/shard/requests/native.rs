@@ -21,7 +21,7 @@ use crate::metrics::counters::RefusedFor;
 use crate::protocol::aborted::AbortedRequest;
 use crate::protocol::api::{Api, BODY_AT, RequestHeader};
 use crate::protocol::epochs::{EpochEndRequest, EpochEndResponse};
-use crate::protocol::fetch::DeferrableFetch;
+use crate::protocol::fetch::FetchRequest;
 use crate::protocol::frame::{Frame, PREFIX};
 use crate::protocol::hello::{HelloRequest, HelloResponse, Limits, ShardAddress, features};
 use crate::protocol::metadata::{MetadataRequest, MetadataResponse, PartitionMeta, TopicMeta};
@@ -159,7 +159,7 @@ fn handle_api<I: Io>(
             respond(refs, id, header, response);
         }
         Api::Fetch => {
-            let request: DeferrableFetch<'_> = parse(api, body)?;
+            let request: FetchRequest<'_> = parse(api, body)?;
             let bytes_max = refs.cx.config.fetch_bytes_max;
             let fetch = QueuedFetch::native(&request, header.correlation, bytes_max);
             handlers.fetches.queue(refs, id, Some(header), fetch);

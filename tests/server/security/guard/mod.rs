@@ -170,6 +170,7 @@ fn native_fetch(handle: Handle, max_wait_ms: u32) -> Vec<u8> {
         min_bytes: 1,
         max_wait_ms,
         isolation: Default::default(),
+        may_defer: false,
         parts: native_fetch::Parts::List(&[part]),
     })
 }

@@ -22,7 +22,7 @@ use ringlog_engine::messages::downloads::{
 };
 use ringlog_wire::protocol::api::{Message, Request};
 use ringlog_wire::protocol::error::ErrorBody;
-use ringlog_wire::protocol::fetch::{DeferrableFetch, FetchPart, FetchResponse};
+use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse};
 use ringlog_wire::types::{Handle, Micros};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
@@ -243,8 +243,8 @@ impl Tiered {
 }
 
 /// A fetch that does not long-poll, and may defer its first part.
-pub fn deferrable(parts: &[FetchPart]) -> DeferrableFetch<'_> {
-    DeferrableFetch { request: ask(parts, 1 << 20, 1, 0), may_defer: true }
+pub fn deferrable(parts: &[FetchPart]) -> FetchRequest<'_> {
+    FetchRequest { may_defer: true, ..ask(parts, 1 << 20, 1, 0) }
 }
 
 /// The base offsets of the whole batches in each part, or the part's error code and message.
