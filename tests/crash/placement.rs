@@ -27,8 +27,8 @@ impl SeenLeaders {
         }
         for topic in server.catalogue.topics() {
             for partition in &topic.partitions {
-                let Some(marks) = partition.marks.if_open() else { continue };
-                let now = (partition.shard, marks.epoch);
+                let Some(gauges) = partition.gauges.if_open() else { continue };
+                let now = (partition.shard, gauges.epoch);
                 let seen = self.0.entry((topic.id, partition.index)).or_insert(now);
                 let name = (&topic.name, partition.index);
                 assert!(seen.0 == now.0 || seen.1 < now.1, "{name:?}: {seen:?}, and then {now:?}");

@@ -232,15 +232,15 @@ proptest! {
             AlterResponse { configs: configs.clone(), notices: notices.clone() },
             AlterResponse
         );
-        let partitions = infos.iter().map(|(place, marks, sizes, state)| PartitionInfo {
+        let partitions = infos.iter().map(|(place, gauges, sizes, state)| PartitionInfo {
             index: place.0,
             handle: place.1,
             shard: place.2,
-            start: marks[0],
-            high_watermark: marks[1],
-            staged: marks[2],
-            written: marks[3],
-            durable: marks[4],
+            start: gauges[0],
+            high_watermark: gauges[1],
+            staged: gauges[2],
+            written: gauges[3],
+            durable: gauges[4],
             leader_epoch: sizes.0,
             bytes: sizes.1,
             segments: sizes.2,

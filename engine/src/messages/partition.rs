@@ -10,7 +10,7 @@ use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::log::{DetachedLog, LogConfig, OpenParams, Visibility};
 use crate::log::{LastLeader, OpenError, OpenReport};
-use crate::metadata::catalogue::Marks;
+use crate::metadata::catalogue::Gauges;
 use crate::policy::compaction::CompactionConfig;
 use crate::types::{Handle, Offset};
 
@@ -71,7 +71,7 @@ pub struct PartitionSpec {
     pub last_leader: Option<LastLeader>,
     /// Producers with this id or a greater one were created after the partition got its shard.
     pub first_new_producer: i64,
-    pub marks: Arc<Marks>,
+    pub gauges: Arc<Gauges>,
 }
 
 /// The result of opening a log on another thread than its shard's.

@@ -138,7 +138,7 @@ pub enum ToControl {
     OpenedAll(Recovered),
     /// The partition of a deleted topic is closed.
     Dropped(Handle),
-    /// Asks for a checkpoint of the log start offset in the partition's marks. The reply is
+    /// Asks for a checkpoint of the log start offset in the partition's gauges. The reply is
     /// [`ToShard::StartSaved`].
     SaveStart { shard: ShardId, handle: Handle },
     /// A write or flush of this partition failed: its directory may have failed, too.

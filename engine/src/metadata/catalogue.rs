@@ -1,6 +1,6 @@
 //! The immutable list of all topics. Each topic change builds a new list for all shards.
 //!
-//! Only the [`TieringFlags`] and the [`Marks`] in it change: a partition's shard publishes its offsets there, for any thread
+//! Only the [`TieringFlags`] and the [`Gauges`] in it change: a partition's shard publishes its offsets there, for any thread
 //! to read.
 
 use std::hash::{BuildHasher, RandomState};
@@ -23,13 +23,13 @@ pub fn handle_index(handle: Handle) -> usize {
     (handle.0 & ((1 << HANDLE_INDEX_BITS) - 1)) as usize
 }
 
-macro_rules! marks {
+macro_rules! gauges {
     ($($(#[doc = $doc:literal])* $name:ident),+ $(,)?) => {
         /// A partition's offsets and gauges as its shard last published them. Each is at most one
         /// event-loop iteration old, except that an append through the journal may show only with
         /// its commit. They are not read atomically together.
         #[derive(Debug, Default)]
-        pub struct Marks {
+        pub struct Gauges {
             $($(#[doc = $doc])* pub $name: AtomicI64,)+
             /// The last stable offset as of the last scrape, so that appends do not pay for it.
             pub scraped_last_stable: AtomicI64,
@@ -39,17 +39,17 @@ macro_rules! marks {
             is_open: AtomicBool,
         }
 
-        /// A snapshot of [`Marks`].
+        /// A snapshot of [`Gauges`].
         #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-        pub struct MarksNow { $($(#[doc = $doc])* pub $name: i64,)+ }
+        pub struct GaugeValues { $($(#[doc = $doc])* pub $name: i64,)+ }
 
-        impl Marks {
+        impl Gauges {
             /// Returns the values for display. They are zeros until the log is recovered.
-            pub fn now(&self) -> MarksNow {
-                MarksNow { $($name: self.$name.load(Ordering::Relaxed),)+ }
+            pub fn now(&self) -> GaugeValues {
+                GaugeValues { $($name: self.$name.load(Ordering::Relaxed),)+ }
             }
 
-            pub fn publish(&self, now: MarksNow) {
+            pub fn publish(&self, now: GaugeValues) {
                 $(self.$name.store(now.$name, Ordering::Relaxed);)+
                 self.is_open.store(now.state != STATE_NOT_OPEN, Ordering::Release);
             }
@@ -57,7 +57,7 @@ macro_rules! marks {
     };
 }
 
-marks! {
+gauges! {
     /// Log start offset.
     start,
     /// Records before this offset are only in the object store.
@@ -93,22 +93,22 @@ marks! {
     state,
 }
 
-impl Marks {
+impl Gauges {
     /// Returns `None` while the partition awaits its recovery, and once it is offline. Whatever is
     /// persisted must come from here.
-    pub fn if_open(&self) -> Option<MarksNow> {
+    pub fn if_open(&self) -> Option<GaugeValues> {
         self.is_open.load(Ordering::Acquire).then(|| self.now())
     }
 
     /// Marks the partition as offline. Its offsets stay, so a concurrent reader sees no zeros.
     pub fn set_offline(&self) {
-        self.publish(MarksNow { state: STATE_NOT_OPEN, ..self.now() });
+        self.publish(GaugeValues { state: STATE_NOT_OPEN, ..self.now() });
     }
 }
 
-/// The `state` in the [`Marks`] of a partition whose write or flush failed.
+/// The `state` in the [`Gauges`] of a partition whose write or flush failed.
 pub const STATE_POISONED: i64 = 3;
-/// The `state` in the [`Marks`] of a partition that no shard has open.
+/// The `state` in the [`Gauges`] of a partition that no shard has open.
 pub const STATE_NOT_OPEN: i64 = 5;
 
 pub use crate::protocol::topics::STATE_NAMES;
@@ -118,7 +118,7 @@ pub struct PartitionEntry {
     pub index: u32,
     pub handle: Handle,
     pub shard: ShardId,
-    pub marks: Arc<Marks>,
+    pub gauges: Arc<Gauges>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -274,7 +274,7 @@ mod tests {
                 index: 0,
                 handle: handle(7, generation),
                 shard: ShardId(1),
-                marks: Arc::default(),
+                gauges: Arc::default(),
             };
             let (name, id, configs) = ("t".to_string(), [0; 16], Vec::new());
             Arc::new(TopicEntry {

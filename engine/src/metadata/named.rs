@@ -72,13 +72,13 @@ impl<'c> Named<'c> {
 }
 
 pub fn epoch(partition: &PartitionEntry) -> i32 {
-    partition.marks.epoch.load(Relaxed) as i32
+    partition.gauges.epoch.load(Relaxed) as i32
 }
 
 /// False for a partition that is offline, or so new that its shard has not opened it yet.
 pub fn is_open(partition: &PartitionEntry) -> bool {
-    let marks = &partition.marks;
-    marks.segments.load(Relaxed) > 0 && marks.state.load(Relaxed) != STATE_NOT_OPEN
+    let gauges = &partition.gauges;
+    gauges.segments.load(Relaxed) > 0 && gauges.state.load(Relaxed) != STATE_NOT_OPEN
 }
 
 /// Kafka's code for an error. ringlog's own codes map to retriable Kafka errors.

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::Ordering;
 
-use super::catalogue::Marks;
+use super::catalogue::Gauges;
 use crate::types::Micros;
 
 /// The heat halves whenever the clock passes a multiple of this: 2^22 us, some four seconds.
@@ -35,11 +35,11 @@ impl Traffic {
     }
 
     /// Publishes only the traffic, for a partition in which nothing else has changed.
-    pub fn publish(&self, marks: &Marks) {
-        marks.bytes_in.store(self.bytes_in as i64, Ordering::Relaxed);
-        marks.bytes_out.store(self.bytes_out as i64, Ordering::Relaxed);
-        marks.heat.store(self.heat as i64, Ordering::Relaxed);
-        marks.heated_at.store(self.heated_at.0 as i64, Ordering::Relaxed);
+    pub fn publish(&self, gauges: &Gauges) {
+        gauges.bytes_in.store(self.bytes_in as i64, Ordering::Relaxed);
+        gauges.bytes_out.store(self.bytes_out as i64, Ordering::Relaxed);
+        gauges.heat.store(self.heat as i64, Ordering::Relaxed);
+        gauges.heated_at.store(self.heated_at.0 as i64, Ordering::Relaxed);
     }
 }
 

@@ -19,14 +19,14 @@ impl<I: Io> Control<I> {
     pub fn checkpoint(&mut self) -> bool {
         let rows = self.topics.partitions().filter_map(|(topic, partition)| {
             // A partition that is offline or still recovering keeps its old rows.
-            let marks = partition.marks.if_open()?;
+            let gauges = partition.gauges.if_open()?;
             Some(CheckpointRow {
                 topic: topic.to_owned(),
                 index: partition.index,
-                recovery_point: Offset::new(marks.recovery_point)?,
-                log_start: Offset::new(marks.start)?,
-                first_base: Offset::new(marks.first_base)?,
-                high_watermark: Offset::new(marks.high_watermark)?,
+                recovery_point: Offset::new(gauges.recovery_point)?,
+                log_start: Offset::new(gauges.start)?,
+                first_base: Offset::new(gauges.first_base)?,
+                high_watermark: Offset::new(gauges.high_watermark)?,
             })
         });
         let errors = self.cx.dirs.write_checkpoints(&mut self.cx.disk.blocking(), rows.collect());
@@ -47,7 +47,7 @@ impl<I: Io> Control<I> {
         let wanted: HashSet<Handle> = requests.iter().map(|(_, handle)| *handle).collect();
         let mut starts = HashMap::new();
         for (topic, one) in self.topics.partitions().filter(|(_, p)| wanted.contains(&p.handle)) {
-            let start = one.marks.if_open().and_then(|marks| Offset::new(marks.start));
+            let start = one.gauges.if_open().and_then(|gauges| Offset::new(gauges.start));
             let Some(offset) = start else { continue };
             starts.insert(one.handle, LogStart { topic: topic.into(), index: one.index, offset });
         }
@@ -177,7 +177,7 @@ impl<I: Io> Control<I> {
             if b.stat(&flag).is_err() || b.unlink(&flag).is_err() {
                 continue;
             }
-            let open = self.topics.partitions().filter(|(_, one)| one.marks.if_open().is_some());
+            let open = self.topics.partitions().filter(|(_, one)| one.gauges.if_open().is_some());
             for (topic, one) in open.filter(|(topic, one)| dirs.place(topic, one.index) == Some(at))
             {
                 let dir = dir.log_dir(topic, one.index);

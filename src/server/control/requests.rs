@@ -153,19 +153,19 @@ fn describe(
 }
 
 fn info<'a>(partition: &PartitionEntry, state: &'a str) -> PartitionInfo<'a> {
-    let marks = partition.marks.now();
+    let gauges = partition.gauges.now();
     PartitionInfo {
         index: partition.index,
         handle: partition.handle,
         shard: partition.shard,
-        start: marks.start,
-        high_watermark: marks.high_watermark,
-        staged: marks.staged,
-        written: marks.written,
-        durable: marks.durable,
-        leader_epoch: marks.epoch as i32,
-        bytes: marks.bytes as u64,
-        segments: marks.segments as u32,
+        start: gauges.start,
+        high_watermark: gauges.high_watermark,
+        staged: gauges.staged,
+        written: gauges.written,
+        durable: gauges.durable,
+        leader_epoch: gauges.epoch as i32,
+        bytes: gauges.bytes as u64,
+        segments: gauges.segments as u32,
         state,
     }
 }

@@ -23,12 +23,12 @@ impl DataDirs {
         for topic in catalogue.topics().iter().filter(|topic| is_wanted(&topic.name)) {
             for partition in &topic.partitions {
                 let Some(at) = self.place(&topic.name, partition.index) else { continue };
-                let marks = partition.marks.now();
-                let lag = match marks.state {
+                let gauges = partition.gauges.now();
+                let lag = match gauges.state {
                     STATE_NOT_OPEN => -1,
-                    _ => (marks.staged - marks.high_watermark).max(0),
+                    _ => (gauges.staged - gauges.high_watermark).max(0),
                 };
-                let one = DirPartition { index: partition.index, bytes: marks.bytes as u64, lag };
+                let one = DirPartition { index: partition.index, bytes: gauges.bytes as u64, lag };
                 by_dir[at].entry(&topic.name).or_default().push(one);
             }
         }

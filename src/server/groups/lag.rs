@@ -136,13 +136,13 @@ fn progress<'a>(
             usize::try_from(entry.partition).ok().and_then(|at| topic.partitions.get(at));
         let Some(partition) = partition.filter(|one| is_open(one)) else { continue };
         let Ok(offset) = u64::try_from(entry.offset) else { continue };
-        let end = partition.marks.high_watermark.load(Relaxed) as u64;
+        let end = partition.gauges.high_watermark.load(Relaxed) as u64;
         let sum: &mut Progress = found.get_or_insert_default();
         sum.records = sum.records.saturating_add(end.saturating_sub(offset));
         sum.committed = Some(offset.saturating_add(sum.committed.unwrap_or(0)));
         // Unlike the lag, this leaves out markers, and aborted and deleted records.
-        let next = entry.offset.max(partition.marks.start.load(Relaxed));
-        let has_records = next < partition.marks.scraped_committed_end.load(Relaxed);
+        let next = entry.offset.max(partition.gauges.start.load(Relaxed));
+        let has_records = next < partition.gauges.scraped_committed_end.load(Relaxed);
         sum.stall_seconds = sum.stall_seconds.max(entry.stall_seconds(has_records, now));
     }
     found

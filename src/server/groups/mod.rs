@@ -135,7 +135,7 @@ impl CoordinatorHandle {
         let budget = Budget::new(config.memory.groups_bytes);
         let (mailbox, inbox) = GroupsMailbox::new(budget.queue_bytes());
         let stored = catalogue.topic(TRANSACTIONS_TOPIC).map_or(&[][..], |one| &one.partitions);
-        let has_open_transactions = stored.iter().any(|one| one.marks.now().staged > 0);
+        let has_open_transactions = stored.iter().any(|one| one.gauges.now().staged > 0);
         let updates =
             TopicUpdates { catalogue, deleted, lag_requests: Vec::new(), has_open_transactions };
         let updates = SharedUpdates(Arc::new(Mutex::new(updates)));

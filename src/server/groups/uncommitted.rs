@@ -95,14 +95,14 @@ impl<'a> UncommittedScan<'a> {
 impl PartitionWatch {
     /// Continues the partition's watch in `before`, or begins one.
     fn next(before: &[PartitionWatch], partition: &PartitionEntry, now: MonotonicMs) -> Self {
-        let (handle, marks) = (partition.handle, &partition.marks);
+        let (handle, gauges) = (partition.handle, &partition.gauges);
         let found = before.binary_search_by_key(&handle.0, |watch| watch.handle.0);
         let known = found.ok().map(|at| before[at]);
         // A truncation may have lowered the end.
-        let end = marks.high_watermark.load(Relaxed);
+        let end = gauges.high_watermark.load(Relaxed);
         let first_end = known.map_or(end, |watch| watch.first_end.min(end));
-        let next = first_end.max(marks.start.load(Relaxed));
-        let has_records = next < marks.scraped_committed_end.load(Relaxed);
+        let next = first_end.max(gauges.start.load(Relaxed));
+        let has_records = next < gauges.scraped_committed_end.load(Relaxed);
         let since = known.and_then(|watch| watch.stalled_since).unwrap_or(now);
         PartitionWatch { handle, first_end, stalled_since: has_records.then_some(since) }
     }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::metadata::catalogue::{Catalogue, MarksNow};
+use crate::metadata::catalogue::{Catalogue, GaugeValues};
 use crate::metadata::traffic::cooled;
 use crate::protocol::stats::{Busiest, Busy};
 use crate::types::Micros;
@@ -16,8 +16,8 @@ pub(super) fn busiest(catalogue: &Catalogue, max: usize, now: Micros) -> Busiest
     for (topic_at, topic) in catalogue.topics().iter().enumerate() {
         for (at, partition) in topic.partitions.iter().enumerate() {
             of += 1;
-            let marks = partition.marks.now();
-            best.push(Reverse((heat(&marks, now), moved(&marks), Reverse((topic_at, at)))));
+            let gauges = partition.gauges.now();
+            best.push(Reverse((heat(&gauges, now), moved(&gauges), Reverse((topic_at, at)))));
             if best.len() > max {
                 best.pop();
             }
@@ -27,27 +27,27 @@ pub(super) fn busiest(catalogue: &Catalogue, max: usize, now: Micros) -> Busiest
     let partitions = best.map(|Reverse((_, _, Reverse((topic_at, at))))| {
         let topic = &catalogue.topics()[topic_at];
         let partition = &topic.partitions[at];
-        let marks = partition.marks.now();
+        let gauges = partition.gauges.now();
         Busy {
             topic: &topic.name,
             partition: partition.index,
             shard: partition.shard,
-            staged: marks.staged,
-            written: marks.written,
-            durable: marks.durable,
-            bytes_in: marks.bytes_in as u64,
-            bytes_out: marks.bytes_out as u64,
+            staged: gauges.staged,
+            written: gauges.written,
+            durable: gauges.durable,
+            bytes_in: gauges.bytes_in as u64,
+            bytes_out: gauges.bytes_out as u64,
         }
     });
     Busiest { of, partitions: partitions.collect() }
 }
 
-fn heat(marks: &MarksNow, now: Micros) -> u64 {
-    cooled(marks.heat as u64, Micros(marks.heated_at as u64), now)
+fn heat(gauges: &GaugeValues, now: Micros) -> u64 {
+    cooled(gauges.heat as u64, Micros(gauges.heated_at as u64), now)
 }
 
-fn moved(marks: &MarksNow) -> u64 {
-    (marks.bytes_in as u64).saturating_add(marks.bytes_out as u64)
+fn moved(gauges: &GaugeValues) -> u64 {
+    (gauges.bytes_in as u64).saturating_add(gauges.bytes_out as u64)
 }
 
 #[cfg(test)]
@@ -64,20 +64,20 @@ mod tests {
     fn the_hottest_come_first_and_no_more_than_asked() {
         const NOW: Micros = Micros(60_000_000);
         let partition = |index: u32| {
-            let marks = MarksNow {
+            let gauges = GaugeValues {
                 // Partition 7 moved the most bytes, but a minute ago.
                 heat: if index == 7 { 1 << 30 } else { i64::from(index % 10) },
                 heated_at: if index == 7 { 0 } else { NOW.0 as i64 },
                 bytes_in: i64::from(index),
-                ..MarksNow::default()
+                ..GaugeValues::default()
             };
             let entry = PartitionEntry {
                 index,
                 handle: handle(index, 1),
                 shard: ShardId(0),
-                marks: Arc::default(),
+                gauges: Arc::default(),
             };
-            entry.marks.publish(marks);
+            entry.gauges.publish(gauges);
             entry
         };
         let topic = TopicEntry {

@@ -90,7 +90,7 @@ impl Page {
         gauge(encoder, "uptime_seconds", "Time since the server's start.", uptime)?;
         let mut states = [0; STATE_NAMES.len()];
         for partition in self.metrics.catalogue.topics().iter().flat_map(|it| &it.partitions) {
-            states[partition.marks.state.load(Relaxed) as usize] += 1;
+            states[partition.gauges.state.load(Relaxed) as usize] += 1;
         }
         gauge(
             encoder,

@@ -28,13 +28,13 @@ impl TopicSums<'_> {
     fn of(topic: &TopicEntry) -> TopicSums<'_> {
         let partitions = topic.partitions.len();
         let mut sums = TopicSums { name: &topic.name, partitions, ..TopicSums::default() };
-        for marks in topic.partitions.iter().map(|partition| partition.marks.now()) {
-            sums.size_bytes += marks.bytes as u64;
-            sums.start += marks.start as f64;
-            sums.end += marks.high_watermark as f64;
-            sums.records_in += marks.records_in as u64;
-            sums.bytes_in += marks.bytes_in as u64;
-            sums.bytes_out += marks.bytes_out as u64;
+        for gauges in topic.partitions.iter().map(|partition| partition.gauges.now()) {
+            sums.size_bytes += gauges.bytes as u64;
+            sums.start += gauges.start as f64;
+            sums.end += gauges.high_watermark as f64;
+            sums.records_in += gauges.records_in as u64;
+            sums.bytes_in += gauges.bytes_in as u64;
+            sums.bytes_out += gauges.bytes_out as u64;
         }
         sums
     }
@@ -83,7 +83,7 @@ mod tests {
     use std::time::{Duration, SystemTime};
 
     use super::*;
-    use crate::metadata::catalogue::MarksNow;
+    use crate::metadata::catalogue::GaugeValues;
     use crate::metadata::catalogue::PartitionEntry;
     use crate::metadata::catalogue::handle;
     use crate::metrics::reports::Scrape;
@@ -93,9 +93,11 @@ mod tests {
     #[test]
     fn only_the_largest_topics_have_series_and_the_rest_are_counted() {
         let topic = |number: u32| {
-            let (handle, marks) = (handle(number, 1), Arc::default());
-            let partition = PartitionEntry { index: 0, handle, shard: ShardId(0), marks };
-            partition.marks.publish(MarksNow { bytes: number.into(), ..MarksNow::default() });
+            let (handle, gauges) = (handle(number, 1), Arc::default());
+            let partition = PartitionEntry { index: 0, handle, shard: ShardId(0), gauges };
+            partition
+                .gauges
+                .publish(GaugeValues { bytes: number.into(), ..GaugeValues::default() });
             let (name, id) = (format!("t{number}"), u128::from(number).to_be_bytes());
             Arc::new(TopicEntry { name, id, partitions: vec![partition], ..Default::default() })
         };

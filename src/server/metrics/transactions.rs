@@ -23,9 +23,9 @@ impl StableOffsetStalls {
     pub fn update(&mut self, catalogue: &Catalogue, now: Instant) -> Duration {
         let partitions = catalogue.topics().iter().flat_map(|topic| &topic.partitions);
         let stalled = partitions.filter(|one| is_open(one)).filter_map(|partition| {
-            let stable = partition.marks.scraped_last_stable.load(Relaxed);
+            let stable = partition.gauges.scraped_last_stable.load(Relaxed);
             let known = self.0.get(&partition.handle).filter(|(offset, _)| *offset == stable);
-            let is_behind = stable < partition.marks.high_watermark.load(Relaxed);
+            let is_behind = stable < partition.gauges.high_watermark.load(Relaxed);
             is_behind.then(|| (partition.handle, known.copied().unwrap_or((stable, now))))
         });
         self.0 = stalled.collect();

@@ -273,7 +273,7 @@ impl StateStore {
 
 /// Returns true if a topic is as the store's first append would create it, whoever has.
 fn is_new(topic: &TopicEntry) -> bool {
-    matches!(&topic.partitions[..], [only] if only.marks.now().staged == 0)
+    matches!(&topic.partitions[..], [only] if only.gauges.now().staged == 0)
 }
 
 fn len_max(record: NewRecord<'_>) -> usize {

@@ -49,7 +49,7 @@ pub(super) fn replay(
     loop {
         let request = InternalRequest::Read { handle, offset, batch_bytes_max: bytes_max };
         let reply = transport.exchange(vec![(partition.shard, request)]).remove(0)?;
-        offset = offset.max(partition.marks.now().start) + 1;
+        offset = offset.max(partition.gauges.now().start) + 1;
         match reply {
             InternalReply::Batches { bytes, end, place } => {
                 let mut is_damaged = false;

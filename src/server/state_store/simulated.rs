@@ -62,7 +62,7 @@ impl SimulatedServer {
         let mut handles = (0..).map(|at| catalogue::handle(at, 1));
         let entries = (1..).zip(topics).map(|(id, (name, partitions))| {
             let partitions = (0..*partitions).zip(&mut handles).map(|(index, handle)| {
-                let marks = Arc::default();
+                let gauges = Arc::default();
                 mailbox.send(ToShard::Open(
                     Box::new(PartitionSpec {
                         handle,
@@ -77,11 +77,11 @@ impl SimulatedServer {
                         log_start: None,
                         last_leader: None,
                         first_new_producer: 0,
-                        marks: Arc::clone(&marks),
+                        gauges: Arc::clone(&gauges),
                     }),
                     None,
                 ));
-                PartitionEntry { index, handle, shard: ShardId(0), marks }
+                PartitionEntry { index, handle, shard: ShardId(0), gauges }
             });
             let (name, partitions) = ((*name).into(), partitions.collect());
             Arc::new(TopicEntry { name, id: [id; 16], partitions, ..Default::default() })

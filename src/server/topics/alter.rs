@@ -36,8 +36,8 @@ impl Topics {
                 known_name(key).map_err(invalid_config)?;
             }
         }
-        let mut marks = entry.partitions.iter().map(|partition| partition.marks.now());
-        let has_evicted = marks.any(|marks| marks.local_start > marks.start);
+        let mut gauges = entry.partitions.iter().map(|partition| partition.gauges.now());
+        let has_evicted = gauges.any(|gauges| gauges.local_start > gauges.start);
         let checked = self.defaults.check_change(&before.configs, &topic.configs, has_evicted);
         checked.map_err(invalid_config)?;
         let sets_cleanup_policy = changes.iter().any(|(key, _)| *key == adoption::CLEANUP_POLICY);

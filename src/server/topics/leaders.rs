@@ -82,13 +82,13 @@ pub(super) fn record<I: Io>(
 ) {
     let last = |partition: &PartitionEntry| last_leaders.get(&partition.handle).copied();
     let has_moved = |partition: &&PartitionEntry| last(partition).is_some_and(|it| it.has_changed);
-    let epoch = |partition: &PartitionEntry| match partition.marks.if_open() {
-        Some(marks) => marks.epoch as i32,
+    let epoch = |partition: &PartitionEntry| match partition.gauges.if_open() {
+        Some(gauges) => gauges.epoch as i32,
         None => last(partition).map_or(-1, |last| last.epoch),
     };
     let placements = store.file().topics.iter().filter_map(|topic| {
         let partitions = &catalogue.topic(&topic.name)?.partitions;
-        let offline = partitions.iter().filter(|partition| partition.marks.if_open().is_none());
+        let offline = partitions.iter().filter(|partition| partition.gauges.if_open().is_none());
         let placement = TopicPlacement {
             node: cx.dirs.node_id(),
             shard_count: cx.shards.len() as u16,

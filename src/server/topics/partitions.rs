@@ -77,7 +77,7 @@ impl PartitionTable {
         for (index, NewLeader { shard, last }) in (partitions.len() as u32..).zip(leaders) {
             self.loads.add(shard.0.into());
             let handle = catalogue::handle(self.allocate_index(), file.generation);
-            let entry = PartitionEntry { index, handle, shard, marks: Arc::default() };
+            let entry = PartitionEntry { index, handle, shard, gauges: Arc::default() };
             self.last_leaders.extend(last.filter(|_| existing.is_none()).map(|it| (handle, it)));
             let unservable = self.unservable.get(&(name.clone(), index)).cloned();
             let order = match unservable.map_or_else(|| cx.dirs.locate(file, topic, index), Err) {
@@ -99,13 +99,13 @@ impl PartitionTable {
                         log_start: dir.log_start(name, index),
                         last_leader: last,
                         first_new_producer: cx.producer_ids.next(),
-                        marks: Arc::clone(&entry.marks),
+                        gauges: Arc::clone(&entry.gauges),
                     }),
                     None,
                 ),
                 Err(why) => {
                     tracing::error!("{name}-{index} stays offline: {why}");
-                    entry.marks.set_offline();
+                    entry.gauges.set_offline();
                     self.set_offline(handle, why.clone());
                     ToShard::Offline { handle, why: why.into() }
                 }
@@ -159,9 +159,9 @@ impl PartitionTable {
         if let Some(why) = self.offline.get(&partition.handle) {
             return why.clone();
         }
-        let marks = partition.marks.now();
-        let state = STATE_NAMES.get(marks.state as usize).copied().unwrap_or("unknown");
-        match (marks.damaged, marks.damaged_from) {
+        let gauges = partition.gauges.now();
+        let state = STATE_NAMES.get(gauges.state as usize).copied().unwrap_or("unknown");
+        match (gauges.damaged, gauges.damaged_from) {
             (0, _) => state.to_string(),
             (ranges, from) => format!("{state}; damaged: {ranges}, first at offset {from}"),
         }

@@ -51,7 +51,7 @@ pub(super) fn reset_all<I: Io>(
     let mut topics = store.file().topics.clone();
     for topic in &mut topics {
         let Some(entry) = catalogue.topic(&topic.name) else { continue };
-        if entry.partitions.iter().all(|partition| partition.marks.now().state == 0) {
+        if entry.partitions.iter().all(|partition| partition.gauges.now().state == 0) {
             (topic.unflushed_bytes, topic.shows_durable) = (Some(0), true);
         }
         let settings = defaults.resolve_lenient(&topic.configs).settings;

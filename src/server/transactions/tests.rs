@@ -263,7 +263,7 @@ impl Fixture {
 
     /// The durable markers in a partition of `t`.
     fn markers(&self, index: usize) -> i64 {
-        self.machine.server.catalogue.topic("t").unwrap().partitions[index].marks.now().durable
+        self.machine.server.catalogue.topic("t").unwrap().partitions[index].gauges.now().durable
     }
 }
 

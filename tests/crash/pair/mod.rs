@@ -318,7 +318,7 @@ fn a_partition_that_a_takeover_has_lost_is_added_again_with_a_newer_epoch() {
     let add = |server: &mut Server| {
         let request = AddPartitionsRequest { name: "copied", partitions: 2 };
         server.call_control(&request).unwrap().ok().unwrap();
-        server.partition("copied", 1).unwrap().marks.if_open().unwrap().epoch
+        server.partition("copied", 1).unwrap().gauges.if_open().unwrap().epoch
     };
     let mut pair = Pair::new(0);
     pair.settle();

@@ -114,8 +114,8 @@ fn topics_are_made_described_altered_and_deleted() {
     };
     assert_eq!((described.id, described.configs), (ID, vec![at(ConfigSource::Topic)]));
     let one = &described.partitions[0];
-    let marks = (one.start, one.high_watermark, one.durable, one.written, one.staged);
-    assert_eq!(marks, (1, 2, 3, 4, 5));
+    let gauges = (one.start, one.high_watermark, one.durable, one.written, one.staged);
+    assert_eq!(gauges, (1, 2, 3, 4, 5));
     assert_eq!((one.leader_epoch, one.bytes, one.segments), (6, 7, 8));
     assert_eq!(one.state, "read-only: no space");
 

@@ -154,10 +154,10 @@ impl Server {
     pub fn mark(&self, high_watermark: i64) {
         for topic in self.catalogue.topics() {
             for partition in topic.partitions.iter() {
-                let marks = &partition.marks;
-                if marks.now().state != STATE_NOT_OPEN {
-                    let now = marks.now();
-                    marks.publish(ringlog_engine::metadata::catalogue::MarksNow {
+                let gauges = &partition.gauges;
+                if gauges.now().state != STATE_NOT_OPEN {
+                    let now = gauges.now();
+                    gauges.publish(ringlog_engine::metadata::catalogue::GaugeValues {
                         high_watermark,
                         ..now
                     });

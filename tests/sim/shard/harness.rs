@@ -182,7 +182,7 @@ impl SimShard {
         let mut partitions = Vec::new();
         for index in 0..setup.partitions {
             let handle = catalogue::handle(index, 1);
-            let marks = Arc::default();
+            let gauges = Arc::default();
             self.mail.send(ToShard::Open(
                 Box::new(PartitionSpec {
                     handle,
@@ -197,11 +197,11 @@ impl SimShard {
                     log_start: None,
                     last_leader: None,
                     first_new_producer: 0,
-                    marks: Arc::clone(&marks),
+                    gauges: Arc::clone(&gauges),
                 }),
                 None,
             ));
-            partitions.push(PartitionEntry { index, handle, shard: ShardId(0), marks });
+            partitions.push(PartitionEntry { index, handle, shard: ShardId(0), gauges });
             self.handles.push(handle);
         }
         let entry = TopicEntry { name: "t".into(), id: [7; 16], partitions, ..Default::default() };
@@ -226,7 +226,7 @@ impl SimShard {
                 log_start: None,
                 last_leader: None,
                 first_new_producer: 0,
-                marks: Arc::default(),
+                gauges: Arc::default(),
             }),
             None,
         ));

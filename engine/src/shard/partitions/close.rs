@@ -163,7 +163,7 @@ impl Partitions {
 
     fn finish_offline(&mut self, slot: u32, handle: Handle, log_events: &mut LogEvents) {
         let Some(partition) = self.get(slot) else { return };
-        partition.spec().marks.set_offline();
+        partition.spec().gauges.set_offline();
         self.watchers[slot as usize].notify(&mut log_events.woken);
         self.remove(slot, handle);
         let why = self.offline.get(&handle).map_or("offline".into(), Arc::clone);

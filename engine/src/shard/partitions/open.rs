@@ -206,7 +206,7 @@ impl Partitions {
             })
             .map_err(|error| {
                 tracing::error!("{}-{} stays offline: {error}", spec.topic, spec.index);
-                spec.marks.set_offline();
+                spec.gauges.set_offline();
                 error.to_string()
             })
     }

@@ -14,7 +14,7 @@ use crate::log::{
     AppendRefusal, CopiedEnd, LocalTag, OpSink, Partition, PartitionState, SegmentPrefix,
 };
 use crate::messages::{PartitionSpec, ToControl, TopicSettings};
-use crate::metadata::catalogue::{Marks, MarksNow, STATE_POISONED};
+use crate::metadata::catalogue::{GaugeValues, Gauges, STATE_POISONED};
 use crate::metadata::traffic::Traffic;
 use crate::shard::context::Context;
 use crate::shard::disk::OpOwner;
@@ -55,7 +55,7 @@ pub(crate) struct OpenPartition {
     holds_groups: bool,
     /// Kept for reopening.
     spec: Box<PartitionSpec>,
-    marks: Arc<Marks>,
+    gauges: Arc<Gauges>,
     traffic: Traffic,
     /// Records appended. Unlike the log's own counter, this survives a reopen.
     records_in: u64,
@@ -94,7 +94,7 @@ impl OpenPartition {
             handle: spec.handle,
             drive,
             settings: spec.settings.clone(),
-            marks: Arc::clone(&spec.marks),
+            gauges: Arc::clone(&spec.gauges),
             is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
             holds_groups: spec.topic == OFFSETS_TOPIC,
             spec,
@@ -134,7 +134,7 @@ impl OpenPartition {
     #[inline]
     pub(super) fn prefetch_for_commit(&self) {
         self.log.prefetch_for_commit();
-        prefetch(Arc::as_ptr(&self.marks));
+        prefetch(Arc::as_ptr(&self.gauges));
         self.link.iter().for_each(JournalLink::prefetch);
     }
 
@@ -229,7 +229,7 @@ impl OpenPartition {
     /// Counts fetched bytes. They are published at once, because a fetch schedules no plan.
     pub fn count_fetched(&mut self, bytes: u64, now: Micros) {
         self.traffic.left(bytes, now);
-        self.traffic.publish(&self.marks);
+        self.traffic.publish(&self.gauges);
     }
 
     pub fn may_warn_of_old_records(&mut self, now: Micros) -> bool {
@@ -422,7 +422,7 @@ impl OpenPartition {
             self.is_poison_reported = true;
             cx.control.send(ToControl::Poisoned(handle));
         }
-        // The control thread reads the log start offset from the marks, which were published above.
+        // The control thread reads the log start offset from the gauges, which were published above.
         if self.log.start_to_save(cx.events.now()).is_some() {
             cx.control.send(ToControl::SaveStart { shard: cx.config.id, handle });
         }
@@ -436,27 +436,27 @@ impl OpenPartition {
     /// appends are published together with their commit.
     #[inline]
     pub(super) fn publish_commit(&self) {
-        let (log, marks) = (&self.log, &self.marks);
-        marks.staged.store(log.staged_end().get(), Relaxed);
-        marks.written.store(log.written_end().get(), Relaxed);
-        marks.durable.store(log.durable_end().get(), Relaxed);
-        marks.high_watermark.store(log.high_watermark().get(), Relaxed);
-        marks.bytes.store(log.size_bytes() as i64, Relaxed);
-        marks.records_in.store(self.records_in as i64, Relaxed);
-        self.traffic.publish(marks);
+        let (log, gauges) = (&self.log, &self.gauges);
+        gauges.staged.store(log.staged_end().get(), Relaxed);
+        gauges.written.store(log.written_end().get(), Relaxed);
+        gauges.durable.store(log.durable_end().get(), Relaxed);
+        gauges.high_watermark.store(log.high_watermark().get(), Relaxed);
+        gauges.bytes.store(log.size_bytes() as i64, Relaxed);
+        gauges.records_in.store(self.records_in as i64, Relaxed);
+        self.traffic.publish(gauges);
     }
 
     /// Publishes the offsets that only the metrics need.
     pub(super) fn publish_for_metrics(&self) {
-        self.marks.scraped_last_stable.store(self.log.last_stable().get(), Relaxed);
-        self.marks.scraped_committed_end.store(self.log.committed_end(), Relaxed);
+        self.gauges.scraped_last_stable.store(self.log.last_stable().get(), Relaxed);
+        self.gauges.scraped_committed_end.store(self.log.committed_end(), Relaxed);
     }
 
     /// Publishes the offsets and gauges for other threads.
     pub(super) fn publish(&self) {
         let log = &self.log;
         let (damaged, damaged_from) = log.damage();
-        self.marks.publish(MarksNow {
+        self.gauges.publish(GaugeValues {
             start: log.log_start().get(),
             local_start: log.local_start().get(),
             first_base: log.first_base().get(),
@@ -475,13 +475,13 @@ impl OpenPartition {
             bytes_out: self.traffic.bytes_out as i64,
             heat: self.traffic.heat as i64,
             heated_at: self.traffic.heated_at.0 as i64,
-            state: state_mark(log.state()),
+            state: state_gauge(log.state()),
         });
     }
 }
 
 /// The index of a state in [`STATE_NAMES`](crate::metadata::catalogue::STATE_NAMES).
-fn state_mark(state: &PartitionState) -> i64 {
+fn state_gauge(state: &PartitionState) -> i64 {
     match state {
         PartitionState::Open => 0,
         PartitionState::ReadOnly => 1,

@@ -314,14 +314,14 @@ fn roll_error(refusal: AppendError) -> RequestError {
 
 fn known(topic: &TopicEntry) -> TopicMeta<'_> {
     let partitions = topic.partitions.iter().map(|partition| {
-        let marks = partition.marks.now();
+        let gauges = partition.gauges.now();
         PartitionMeta {
             index: partition.index,
             handle: partition.handle,
             shard: partition.shard,
-            start: marks.start,
-            high_watermark: marks.high_watermark,
-            error: match marks.state {
+            start: gauges.start,
+            high_watermark: gauges.high_watermark,
+            error: match gauges.state {
                 STATE_NOT_OPEN => ErrorCode::KafkaStorageError.code(),
                 _ => ErrorCode::None.code(),
             },

@@ -58,7 +58,7 @@ impl MemoryLog {
                 index,
                 handle: handle(first + index, 1),
                 shard: ShardId(0),
-                marks: Arc::default(),
+                gauges: Arc::default(),
             });
             let (name, partitions) = (name.into(), partitions.collect());
             Arc::new(TopicEntry { name, id: [id; 16], partitions, ..Default::default() })

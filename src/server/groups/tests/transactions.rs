@@ -288,13 +288,13 @@ fn a_second_pass_of_a_load_does_not_end_an_open_transaction_with_an_old_marker()
 #[test]
 fn offsets_of_transactions_follow_a_truncation_whether_or_not_they_have_ended() {
     let log = MemoryLog::new();
-    let marks = |at: usize| &log.catalogue.topic("t").unwrap().partitions[at].marks;
+    let gauges = |at: usize| &log.catalogue.topic("t").unwrap().partitions[at].gauges;
     let mut server = Fixture::start(&log, 16 * MIB);
     for at in 0..2 {
-        marks(at).segments.store(1, Relaxed);
-        marks(at).staged.store(100, Relaxed);
+        gauges(at).segments.store(1, Relaxed);
+        gauges(at).staged.store(100, Relaxed);
         server.pend(at as i64, "g", at as i32, 100);
-        marks(at).epoch.store(1, Relaxed);
+        gauges(at).epoch.store(1, Relaxed);
     }
     server.end(0, true);
     let mut restarted = Fixture::start(&log, 16 * MIB);

@@ -8,7 +8,7 @@
 //!
 //! The owner counts a lease from the moment at which it *sent* the write, and the others from the
 //! moment at which they *saw* it. So it has run out for the owner before it has for anyone else,
-//! and nobody reads another machine's clock. The shards enforce it (`shard::lease`).
+//! and nobody reads another machine's clock. The shards enforce it (`messages::lease`).
 //!
 //! A full store refuses the lease too. The owner then serves for a *grace period* after each read
 //! that finds its lease unchanged and not *challenged*. A standby challenges a silent owner's lease

@@ -203,12 +203,12 @@ impl CommitLoop {
         if !progress.is_staged() {
             return None;
         }
-        let marks = &partition.id.entry.marks;
-        let acked = marks.if_open().filter(|_| partition.id.topic.has_remote_acks());
+        let gauges = &partition.id.entry.gauges;
+        let acked = gauges.if_open().filter(|_| partition.id.topic.has_remote_acks());
         let ready = progress.ready_manifest(CommitFacts {
             tail: head.journal.tails.get(&partition.id.prefix),
             is_announced: self.cx.is_announced(&partition.id),
-            staged_end: marks.now().staged,
+            staged_end: gauges.now().staged,
             acked_start: acked.map(|log| log.start),
         });
         if ready.is_none() {

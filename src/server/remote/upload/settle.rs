@@ -26,7 +26,7 @@ pub(super) async fn settle(
     if !was_settled {
         let Some(view) = cx.link.view(&id.entry).await else {
             // A partition that is offline keeps its copy as it is.
-            if id.entry.marks.if_open().is_none() && cx.is_announced(id) {
+            if id.entry.gauges.if_open().is_none() && cx.is_announced(id) {
                 partition.progress.borrow_mut().leave_cut();
             }
             return Ok(());

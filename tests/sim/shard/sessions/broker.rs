@@ -75,7 +75,7 @@ impl Broker {
             self.topics.push((topic, entry));
         }
         let (_, entry) = self.topics.iter_mut().find(|(name, _)| *name == topic).unwrap();
-        let (index, marks) = (entry.partitions.len() as u32, Arc::default());
+        let (index, gauges) = (entry.partitions.len() as u32, Arc::default());
         let dir = dir_of(handle, topic, index as i32);
         let mut io = self.served.world.engine();
         let blocking = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
@@ -98,11 +98,11 @@ impl Broker {
                 log_start: None,
                 last_leader: None,
                 first_new_producer: 0,
-                marks: Arc::clone(&marks),
+                gauges: Arc::clone(&gauges),
             }),
             None,
         ));
-        entry.partitions.push(PartitionEntry { index, handle, shard: ShardId(0), marks });
+        entry.partitions.push(PartitionEntry { index, handle, shard: ShardId(0), gauges });
         self.served.turns(2);
         Key { topic, id: entry.id, index: index as i32 }
     }
@@ -182,7 +182,7 @@ impl Broker {
                 continue;
             };
             let mut all = self.topics.iter().flat_map(|(_, entry)| &entry.partitions);
-            let start = all.find(|one| one.handle == handle).map(|one| one.marks.now().start);
+            let start = all.find(|one| one.handle == handle).map(|one| one.gauges.now().start);
             self.served.mail.send(ToShard::StartSaved(handle, start.and_then(Offset::new)));
         }
     }

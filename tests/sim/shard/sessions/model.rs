@@ -184,7 +184,7 @@ impl Model {
             7 if key.topic != "steady" => broker.take_offline(key),
             8..10 => broker.step(RETENTION_INTERVAL),
             10..18 => {
-                let end = broker.partition(key).marks.now().high_watermark;
+                let end = broker.partition(key).gauges.now().high_watermark;
                 broker.delete_records(key, prng.below(end as u64 + 1) as i64);
             }
             18..26 => {

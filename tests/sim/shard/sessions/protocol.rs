@@ -284,7 +284,7 @@ fn a_waiting_fetch_follows_a_read_only_partition_that_is_opened_again() {
     let no_space = FaultEffect::Fail(Errno::ENOSPC);
     broker.served.world.faults(|faults| faults.plan(On::Write, "leader-epoch", 2, no_space));
     let key = broker.add_partition_with("t", log_with_transactions());
-    let state = |broker: &Broker| STATE_NAMES[broker.partition(key).marks.now().state as usize];
+    let state = |broker: &Broker| STATE_NAMES[broker.partition(key).gauges.now().state as usize];
     assert_eq!(state(&broker), STATE_NAMES[1]);
     let mut consumer = Consumer::caught_up(&mut broker, BY_ID, &[key]);
     consumer.park(&mut broker);

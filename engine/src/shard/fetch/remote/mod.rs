@@ -11,7 +11,6 @@
 //! | `cursor.rs`    | from segments to chunks to batches, for both; prefetching       |
 //! | `cache.rs`     | the chunk cache: reservation, eviction, downloads and deadlines |
 //! | `allowance.rs` | how much the cache may prefetch and hold at the moment          |
-//! | `index.rs`     | the sparse index of a cached chunk                              |
 //!
 //! [`Unavailable::Pending`]: cache::Unavailable::Pending
 

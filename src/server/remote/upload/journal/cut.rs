@@ -108,10 +108,12 @@ fn draft(
     match &cut {
         _ if membership == Membership::Dropping => change.status = CutStatus::Dropped,
         // The log is being deleted or closed.
-        None if is_inside && id.entry.marks.if_open().is_some() => return Err(TickError::Outdated),
+        None if is_inside && id.entry.gauges.if_open().is_some() => {
+            return Err(TickError::Outdated);
+        }
         // An offline log that was copied to its end lacks nothing.
-        None if is_inside && id.entry.marks.now().durable <= copied_end => return Ok(None),
-        None if tail.is_in_cut && id.entry.marks.if_open().is_none() => allow_exclusion(cx, id)?,
+        None if is_inside && id.entry.gauges.now().durable <= copied_end => return Ok(None),
+        None if tail.is_in_cut && id.entry.gauges.if_open().is_none() => allow_exclusion(cx, id)?,
         Some(cut) if !partition.is_halted() => {
             (change.log_start, change.active) =
                 (tail.log_start.max(cut.log_start.min(cut.last.end)), cut.last.base);

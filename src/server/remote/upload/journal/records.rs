@@ -14,7 +14,7 @@ use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
 use crate::format::stored;
 use crate::messages::upload::UnwrittenRange;
-use crate::metadata::catalogue::{Marks, STATE_POISONED};
+use crate::metadata::catalogue::{Gauges, STATE_POISONED};
 use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::exclusion::allow_exclusion;
@@ -79,7 +79,7 @@ struct ExtentRead {
     index: ExtentIndex,
     extent: TickExtent,
     path: PathBuf,
-    marks: Arc<Marks>,
+    gauges: Arc<Gauges>,
     is_direct: bool,
     /// The extent's last bytes, which the file does not have yet.
     unwritten: Vec<u8>,
@@ -112,7 +112,7 @@ pub(super) async fn read(
             index,
             extent,
             path,
-            marks: Arc::clone(&id.entry.marks),
+            gauges: Arc::clone(&id.entry.gauges),
             is_direct,
             unwritten,
         })
@@ -172,13 +172,13 @@ impl ExtentRead {
         unwritten.copy_from_slice(&self.unwritten);
         let mut read = if written.is_empty() { Ok(()) } else { self.read_file(written) };
         // The file of a deleted segment may be recycled, even while it is read.
-        let marks = self.marks.now();
-        if marks.first_base > self.extent.segment && marks.start >= self.extent.end {
+        let gauges = self.gauges.now();
+        if gauges.first_base > self.extent.segment && gauges.start >= self.extent.end {
             bytes.fill(0);
             return Ok(None);
         }
         // After a failed flush the kernel may drop pages, whose records only the local journal has.
-        if read.is_ok() && marks.state >= STATE_POISONED && !are_whole_batches(bytes) {
+        if read.is_ok() && gauges.state >= STATE_POISONED && !are_whole_batches(bytes) {
             read =
                 Err(io::Error::other("a failed flush may have left it incomplete until a restart"));
         }
