@@ -59,8 +59,8 @@ pub fn run(args: &CompactArgs) -> Result<(), Failure> {
         )));
     }
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
-    let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
-    let (done, ends) = dry_run(b, &args.dir, args.offset)?;
+    let fs = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let (done, ends) = dry_run(fs, &args.dir, args.offset)?;
     let (answer, active) = (args.offset.map(|offset| answer(offset, &ends, &done)), ends.growing);
     if args.json {
         let reasons = Reason::ALL.iter().filter(|one| done.records.of(**one) > 0);
@@ -87,11 +87,11 @@ pub fn run(args: &CompactArgs) -> Result<(), Failure> {
 
 /// Runs a compaction pass that writes nothing.
 fn dry_run<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     asked: Option<i64>,
 ) -> Result<(PassResult, CleanerOffsets), Failure> {
-    let found = survey(b, dir)?;
+    let found = survey(fs, dir)?;
     let Some((active, closed)) = found.segments.split_last() else {
         let dir = dir.display();
         return Err(Failure(format!("{dir}: holds no segment; give the directory of a partition")));
@@ -109,7 +109,7 @@ fn dry_run<I: Io>(
         growing: active.base,
         clean_to: None,
     };
-    let now_ms = b.io.wall_ms();
+    let now_ms = fs.io.wall_ms();
     let part = cleanable(&segments, &ends, &CompactionConfig::default(), now_ms);
     let closed = closed.iter().filter(|one| one.base < part.end).copied().collect::<Vec<_>>();
     let job = CompactionJob {
@@ -128,7 +128,7 @@ fn dry_run<I: Io>(
         is_dry: true,
         asked,
     };
-    Ok((compaction::run(b, &job, compaction::PassBudget::UNLIMITED, &mut OfflineHost(dir))?, ends))
+    Ok((compaction::run(fs, &job, compaction::PassBudget::UNLIMITED, &mut OfflineHost(dir))?, ends))
 }
 
 fn summary(dir: &Path, done: &PassResult, active: i64) -> String {

@@ -98,16 +98,16 @@ pub fn run(args: &DirsArgs) -> Result<(), Failure> {
     });
     let mut lock = |dir: &Path| DirLock::acquire(dir, WithoutLocks::Refuse).map(Some);
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
-    let b = &mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20));
+    let fs = &mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20));
     match &args.command {
         DirsCommand::Move(DirsMoveArgs { partitions, to, data_dir, accept_loss }) => {
             become_owner(data_dir, None)?;
-            let relocation = Relocation::of_partitions(b, data_dir, partitions, to, &mut lock)?;
-            apply(b, relocation, *accept_loss, data_dir)
+            let relocation = Relocation::of_partitions(fs, data_dir, partitions, to, &mut lock)?;
+            apply(fs, relocation, *accept_loss, data_dir)
         }
         DirsCommand::Remove(DirsRemoveArgs { dirs, data_dir, accept_loss, store }) => {
             become_owner(&[&data_dir[..], dirs].concat(), store.as_ref())?;
-            let mut relocation = Relocation::of_removal(b, data_dir, dirs, &mut lock)?;
+            let mut relocation = Relocation::of_removal(fs, data_dir, dirs, &mut lock)?;
             relocation.notes.iter().try_for_each(|note| print_line(note))?;
             match store.as_ref().filter(|_| relocation.has_loss()) {
                 Some(store) => with_store(store, async |store| {
@@ -122,7 +122,7 @@ pub fn run(args: &DirsArgs) -> Result<(), Failure> {
                     "nothing was changed. To give these records up, add --accept-loss".into(),
                 ));
             }
-            apply(b, relocation, *accept_loss, data_dir)
+            apply(fs, relocation, *accept_loss, data_dir)
         }
     }
 }
@@ -183,7 +183,7 @@ fn show_losses(relocation: &Relocation) -> Result<(), Failure> {
 }
 
 fn apply<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     relocation: Relocation,
     accepts_loss: bool,
     dirs: &[PathBuf],
@@ -198,7 +198,7 @@ fn apply<I: Io>(
         // A closed output must not interrupt the move.
         let _ = print_line(&format!("{topic}-{index}: {action} {}", to.display()));
     };
-    relocation.apply(b, accepts_loss, &mut show)?.iter().try_for_each(|note| print_line(note))?;
+    relocation.apply(fs, accepts_loss, &mut show)?.iter().try_for_each(|note| print_line(note))?;
     let flags = Vec::from_iter(dirs.iter().map(|dir| format!("--data-dir {}", dir.display())));
     print_line(&format!("Start the server with {}", flags.join(" ")))
 }

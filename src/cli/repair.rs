@@ -58,8 +58,8 @@ pub fn run(args: &RepairArgs) -> Result<(), Failure> {
         "the repair is unfinished, and has lost nothing more: run it again".into()
     });
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
-    let b = &mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20));
-    let mut repair = Repair::survey(b, &data_dir, only.as_deref())?;
+    let fs = &mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20));
+    let mut repair = Repair::survey(fs, &data_dir, only.as_deref())?;
     let mut restored = Vec::new();
     if let Some(store) = &args.store {
         restored = with_store(store, async |store| take_copies(store, &mut repair).await)??;
@@ -71,7 +71,7 @@ pub fn run(args: &RepairArgs) -> Result<(), Failure> {
             "{dir}: no damaged records are known; `ringlog verify {dir}` looks for more"
         ));
     }
-    for (path, lines) in repair.losses(b)? {
+    for (path, lines) in repair.losses(fs)? {
         print_line(&path.display().to_string())?;
         print(
             String::from_iter(lines.iter().map(|(name, text)| paragraph(name, text))).as_bytes(),
@@ -80,7 +80,7 @@ pub fn run(args: &RepairArgs) -> Result<(), Failure> {
     if args.store.is_none() {
         require_no_bucket(&repair, &data_dir)?;
     }
-    let outcome = repair.apply(b, args.accept_loss)?;
+    let outcome = repair.apply(fs, args.accept_loss)?;
     for one @ PartitionRepair { log, .. } in &repair.partitions {
         // Restored batches may belong to transactions that a recovery has not seen.
         if outcome.refused == 0 && !outcome.awaits_replay && one.has_copies() {

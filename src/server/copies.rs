@@ -72,10 +72,10 @@ impl FileCopy {
     }
 
     /// Returns `None` if the copy is missing or damaged.
-    pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, name: &str) -> Option<FileCopy> {
+    pub fn read<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path, name: &str) -> Option<FileCopy> {
         let path = path_of(dir, name);
         let copy =
-            b.read_file(&path, BYTES_MAX).transpose()?.ok().and_then(|it| FileCopy::parse(&it));
+            fs.read_file(&path, BYTES_MAX).transpose()?.ok().and_then(|it| FileCopy::parse(&it));
         if copy.is_none() {
             tracing::warn!("{} is damaged or unreadable, and is ignored", path.display());
         }
@@ -85,27 +85,27 @@ impl FileCopy {
     /// Replaces the copy in `dir`. If a crash on a full disk tears it, its checksum tells.
     pub fn write<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         name: &str,
     ) -> Result<(), Errno> {
-        replace_or_overwrite(b, &path_of(dir, name), &self.render())
+        replace_or_overwrite(fs, &path_of(dir, name), &self.render())
     }
 }
 
 /// A full disk has no space for a second file, so the file is overwritten there.
 fn replace_or_overwrite<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     bytes: &[u8],
 ) -> Result<(), Errno> {
-    match replace_privately(b, path, bytes) {
+    match replace_privately(fs, path, bytes) {
         Err(errno) if errno.is_no_space() => {
             let file =
-                b.open(path, OpenHow { write: true, ..OpenHow::default() }).or(Err(errno))?;
+                fs.open(path, OpenHow { write: true, ..OpenHow::default() }).or(Err(errno))?;
             let written =
-                b.write_at(file, 0, bytes).and_then(|()| b.truncate(file, bytes.len() as u64));
-            written.and_then(|()| b.fdatasync(file)).and(b.close(file))
+                fs.write_at(file, 0, bytes).and_then(|()| fs.truncate(file, bytes.len() as u64));
+            written.and_then(|()| fs.fdatasync(file)).and(fs.close(file))
         }
         replaced => replaced,
     }
@@ -113,36 +113,36 @@ fn replace_or_overwrite<I: Io>(
 
 /// Like [`BlockingFs::replace_file`], with the mode 0600, because the users' file has verifiers.
 pub(crate) fn replace_privately<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     bytes: &[u8],
 ) -> Result<(), Errno> {
     if !path.to_string_lossy().ends_with("access.toml") {
-        return b.replace_file(path, bytes);
+        return fs.replace_file(path, bytes);
     }
     let temporary = path.with_added_extension("tmp");
-    NewFile::write(b, &temporary, |b, file| {
-        b.io.make_private(&temporary)?;
-        file.append(b, bytes)
+    NewFile::write(fs, &temporary, |fs, file| {
+        fs.io.make_private(&temporary)?;
+        file.append(fs, bytes)
     })?;
-    b.rename(&temporary, path)?;
-    b.sync_dir(path.parent().unwrap_or(path))
+    fs.rename(&temporary, path)?;
+    fs.sync_dir(path.parent().unwrap_or(path))
 }
 
 /// Reads the file `name` in the first of `dirs`, all of which may have copies of it.
 pub(crate) fn read_checked<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
     name: &str,
 ) -> Result<Option<CheckedContent>, Errno> {
     let path = dirs[0].join(name);
-    let original = match b.read_file(&path, BYTES_MAX) {
+    let original = match fs.read_file(&path, BYTES_MAX) {
         Ok(None) => return Ok(None),
         Err(errno) if errno != Errno::EIO => return Err(errno),
         read => read.map(Option::unwrap_or_default),
     };
-    let stat = b.stat(&path)?;
-    let mut copies = dirs.iter().filter_map(|dir| FileCopy::read(b, dir, name));
+    let stat = fs.stat(&path)?;
+    let mut copies = dirs.iter().filter_map(|dir| FileCopy::read(fs, dir, name));
     // An edit, an older version or a crash leaves outdated copies, which must not stand in.
     let is_usable = |copy: &FileCopy| {
         (copy.modified_ms, copy.content.len() as u64) == (stat.modified_ms, stat.len)
@@ -160,52 +160,52 @@ pub(crate) fn read_checked<I: Io>(
 /// Copies `content`, which the file `name` in the first of `dirs` has just got, to each of them.
 /// Returns the directories that have the copy. Any other has none, so no copy is outdated.
 pub(crate) fn write_all<'d, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&'d Path],
     name: &str,
     content: &[u8],
 ) -> Vec<&'d Path> {
-    let modified_ms = b.stat(&dirs[0].join(name)).map_or(-1, |stat| stat.modified_ms);
+    let modified_ms = fs.stat(&dirs[0].join(name)).map_or(-1, |stat| stat.modified_ms);
     let mut copy = FileCopy { modified_ms, is_beside_original: true, content: content.to_vec() };
     let is_written = |dir: &&Path| {
         copy.is_beside_original = *dir == dirs[0];
-        copy.write(b, dir, name).inspect_err(|errno| withdraw(b, dir, name, *errno)).is_ok()
+        copy.write(fs, dir, name).inspect_err(|errno| withdraw(fs, dir, name, *errno)).is_ok()
     };
     dirs.iter().copied().filter(is_written).collect()
 }
 
 /// Removes a copy that has missed a change.
-pub(crate) fn withdraw<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, name: &str, errno: Errno) {
+pub(crate) fn withdraw<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path, name: &str, errno: Errno) {
     let path = path_of(dir, name);
     log_seldom!(warn, "writing {}: {errno}; this directory has no copy for now", path.display());
     // After an error here, the directory has failed.
-    let _ = b.unlink(&path).and_then(|()| b.sync_dir(dir));
+    let _ = fs.unlink(&path).and_then(|()| fs.sync_dir(dir));
 }
 
 /// Restores the file `name` in the first of `dirs` if it is damaged, and brings its copies up to
 /// date. If an operator has removed the file, they go too.
 pub(crate) fn refresh<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
     name: &str,
 ) -> Result<(), Errno> {
-    let (path, Some(checked)) = (dirs[0].join(name), read_checked(b, dirs, name)?) else {
+    let (path, Some(checked)) = (dirs[0].join(name), read_checked(fs, dirs, name)?) else {
         for dir in dirs {
-            let _may_be_absent = b.unlink(&path_of(dir, name)).and_then(|()| b.sync_dir(dir));
+            let _may_be_absent = fs.unlink(&path_of(dir, name)).and_then(|()| fs.sync_dir(dir));
         }
         return Ok(());
     };
     if checked.is_from_copy {
-        replace_or_overwrite(b, &path, &checked.content)?;
+        replace_or_overwrite(fs, &path, &checked.content)?;
     }
-    let modified_ms = b.stat(&path)?.modified_ms;
+    let modified_ms = fs.stat(&path)?.modified_ms;
     let is_current = |dir: &&Path| {
         let wanted = (modified_ms, *dir == dirs[0], &checked.content);
-        FileCopy::read(b, dir, name)
+        FileCopy::read(fs, dir, name)
             .is_some_and(|it| (it.modified_ms, it.is_beside_original, &it.content) == wanted)
     };
     if !dirs.iter().all(is_current) {
-        write_all(b, dirs, name, &checked.content);
+        write_all(fs, dirs, name, &checked.content);
     }
     Ok(())
 }

@@ -64,7 +64,7 @@ impl ProducerIds {
     ///
     /// The highest bound in any of `dirs` counts. If one `is_missing`, the time counts too.
     pub fn load<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dirs: &[&Path],
         is_missing: bool,
     ) -> Result<ProducerIds, ControlError> {
@@ -72,13 +72,13 @@ impl ProducerIds {
             let help = "restore it, or write `next = N` with an N above every id in use";
             path_error(&dirs[0].join(FILE_NAME), format!("{why}; {help}"))
         };
-        let read =
-            copies::read_checked(b, dirs, FILE_NAME).map_err(|errno| invalid(errno.to_string()))?;
+        let read = copies::read_checked(fs, dirs, FILE_NAME)
+            .map_err(|errno| invalid(errno.to_string()))?;
         let own = read.map(|file| parse(&file.content)).transpose().map_err(invalid)?;
         let copied =
-            dirs.iter().filter_map(|dir| parse(&FileCopy::read(b, dir, FILE_NAME)?.content).ok());
+            dirs.iter().filter_map(|dir| parse(&FileCopy::read(fs, dir, FILE_NAME)?.content).ok());
         let stored = copied.chain(own).max();
-        let now = b.io.wall_ms().saturating_mul(1000).max(FIRST);
+        let now = fs.io.wall_ms().saturating_mul(1000).max(FIRST);
         let next = stored.unwrap_or(0);
         let next = if is_missing || own < Some(FIRST) { next.max(now) } else { next };
         let range = Arc::new(Mutex::new(IdRange { next, reserved: next, awaits_stored: false }));
@@ -88,13 +88,13 @@ impl ProducerIds {
     /// Gives the `staying` directories the highest bound. A full one may have missed it, and a
     /// `leaving` one may be unreadable.
     pub fn carry_over<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         staying: &[&Path],
         leaving: &[&Path],
     ) -> Result<(), ControlError> {
-        let all = ProducerIds::load(b, &[staying, leaving].concat(), true)?;
+        let all = ProducerIds::load(fs, &[staying, leaving].concat(), true)?;
         let ids = ProducerIds { dirs: staying.iter().map(PathBuf::from).collect(), ..all };
-        ids.store(b, ids.next()).map_err(|errno| path_error(&staying[0].join(FILE_NAME), errno))
+        ids.store(fs, ids.next()).map_err(|errno| path_error(&staying[0].join(FILE_NAME), errno))
     }
 
     pub fn stored(&self) -> Option<i64> {
@@ -141,42 +141,42 @@ impl ProducerIds {
     }
 
     /// Durably reserves a block, unless more than half of one is left.
-    pub fn reserve<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), Errno> {
+    pub fn reserve<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<(), Errno> {
         let IdRange { next, reserved, .. } = *self.range();
         if reserved - next <= BLOCK / 2 {
             let bound = next.checked_add(BLOCK).ok_or(Errno(libc::EOVERFLOW))?;
-            self.store(b, bound)?;
+            self.store(fs, bound)?;
             self.range().reserved = bound;
         }
         Ok(())
     }
 
     /// Succeeds if one directory has the bound, so that a full or dead drive stops no producer.
-    fn store<I: Io>(&self, b: &mut BlockingFs<'_, I>, bound: i64) -> Result<(), Errno> {
+    fn store<I: Io>(&self, fs: &mut BlockingFs<'_, I>, bound: i64) -> Result<(), Errno> {
         let (path, content) = (self.dirs[0].join(FILE_NAME), render(bound).into_bytes());
-        let original = b.replace_file(&path, &content).and_then(|()| b.stat(&path));
+        let original = fs.replace_file(&path, &content).and_then(|()| fs.stat(&path));
         let modified_ms = original.as_ref().map_or(-1, |stat| stat.modified_ms);
         let mut copy = FileCopy { modified_ms, is_beside_original: true, content };
         let write = |stored: Result<(), Errno>, dir: &PathBuf| {
             copy.is_beside_original = *dir == self.dirs[0];
-            copy.write(b, dir, FILE_NAME).or(stored)
+            copy.write(fs, dir, FILE_NAME).or(stored)
         };
         self.dirs.iter().fold(original.map(drop), write)
     }
 
     /// Returns a new id, after reserving it durably.
-    fn take<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
+    fn take<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<i64, Errno> {
         loop {
             match self.take_reserved() {
                 Some((id, false)) => return Ok(id),
                 // An id that is skipped does no harm.
-                Some((_, true)) | None => self.reserve(b)?,
+                Some((_, true)) | None => self.reserve(fs)?,
             }
         }
     }
 
-    pub fn allocate<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
-        self.take(b).map_err(|errno| {
+    pub fn allocate<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> AdminResult<i64> {
+        self.take(fs).map_err(|errno| {
             let why = format!("reserving producer ids in {}: {errno}", self.dirs[0].display());
             tracing::error!("{why}");
             storage_error(why)
@@ -228,10 +228,10 @@ mod tests {
     fn live(world: &World, handed_out: &mut Vec<i64>) {
         for _ in 0..3 {
             let mut io = world.engine();
-            let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let Ok(ids) = ProducerIds::load(&mut b, &[Path::new("/d")], false) else { return };
+            let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+            let Ok(ids) = ProducerIds::load(&mut fs, &[Path::new("/d")], false) else { return };
             for _ in 0..BLOCK + 2 {
-                let Ok(id) = ids.take(&mut b) else { return };
+                let Ok(id) = ids.take(&mut fs) else { return };
                 handed_out.push(id);
             }
         }
@@ -274,14 +274,14 @@ mod tests {
                 world.write_file_durably("/d/ringlog-producer-ids.toml", file);
             }
             let mut io = world.engine();
-            let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-            let ids = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
+            let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+            let ids = ProducerIds::load(&mut fs, &[Path::new("/d")], false).unwrap();
             ids.found(5000);
-            let id = ids.take(&mut b).unwrap();
+            let id = ids.take(&mut fs).unwrap();
             assert!(id >= FIRST, "{file:?}: {id}");
             assert!(ids.was_handed_out(2999), "a producer from before the move keeps its id");
-            let again = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
-            assert_eq!(again.take(&mut b), Ok(id + BLOCK), "behind what was reserved");
+            let again = ProducerIds::load(&mut fs, &[Path::new("/d")], false).unwrap();
+            assert_eq!(again.take(&mut fs), Ok(id + BLOCK), "behind what was reserved");
         }
     }
 
@@ -290,18 +290,18 @@ mod tests {
         let world = World::new(1);
         world.make_dir_durably("/d");
         let mut io = world.engine();
-        let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-        let ids = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap();
-        let first = ids.take(&mut b).unwrap();
+        let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+        let ids = ProducerIds::load(&mut fs, &[Path::new("/d")], false).unwrap();
+        let first = ids.take(&mut fs).unwrap();
         ids.found(first + 4000);
-        assert_eq!(ids.take(&mut b), Ok(first + 4001));
+        assert_eq!(ids.take(&mut fs), Ok(first + 4001));
         ids.found(17);
-        assert_eq!(ids.take(&mut b), Ok(first + 4002));
+        assert_eq!(ids.take(&mut fs), Ok(first + 4002));
         assert!(ids.was_handed_out(first + 4002) && !ids.was_handed_out(first + 4003));
         ids.range().next = i64::MAX;
-        assert!(ids.take(&mut b).is_err(), "none is left");
+        assert!(ids.take(&mut fs).is_err(), "none is left");
         world.write_file_durably("/d/ringlog-producer-ids.toml", "next = -3\n");
-        let error = ProducerIds::load(&mut b, &[Path::new("/d")], false).unwrap_err().to_string();
+        let error = ProducerIds::load(&mut fs, &[Path::new("/d")], false).unwrap_err().to_string();
         assert!(error.contains("ringlog-producer-ids.toml") && error.contains("-3"), "{error}");
     }
 }

@@ -75,8 +75,8 @@ impl Log {
         let path = self.dir.path().join(file_name(0, FileKind::Log));
         fs::write(&path, &self.bytes).unwrap();
         let mut sim_io = World::new(0).engine();
-        let mut b = BlockingFs::new(&mut sim_io, Pool::new(16 << 20));
-        let (homes, topics) = DataDirs::open(&mut b, &["/d".into()], &mut |_| Ok(None)).unwrap();
+        let mut fs = BlockingFs::new(&mut sim_io, Pool::new(16 << 20));
+        let (homes, topics) = DataDirs::open(&mut fs, &["/d".into()], &mut |_| Ok(None)).unwrap();
         let flags = Flags { data_dir: Some(vec!["/d".into()]), ..Flags::default() };
         let (shard, for_shard) = ShardBox::new(sim_io.waker());
         let (to_control, for_control) = sync_channel(8);

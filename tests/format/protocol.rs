@@ -382,7 +382,7 @@ proptest! {
             if committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let parts = Parts::List(&parts);
         exact!(
-            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer: false, parts },
+            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer: max_bytes % 2 == 1, parts },
             FetchRequest
         );
     }

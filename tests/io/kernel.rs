@@ -519,19 +519,19 @@ fn check_delayed_extents() -> bool {
     const STRIDE: u64 = 1 << 20;
     let dir = tempfile::tempdir().unwrap();
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-    let mut b = BlockingFs::new(&mut io, Pool::new(4 << 20));
-    let file = b.open(&dir.path().join("f"), CREATE).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(4 << 20));
+    let file = fs.open(&dir.path().join("f"), CREATE).unwrap();
     // There are more extents than one FIEMAP call returns.
-    (0..40).for_each(|at| b.write_at(file, at * STRIDE, &[1; 4096]).unwrap());
-    b.fdatasync(file).unwrap();
-    b.write_at(file, 40 * STRIDE, &[1; 4096]).unwrap();
-    let start = b.io.delayed_extent(file, 0).map(|extent| extent.start);
+    (0..40).for_each(|at| fs.write_at(file, at * STRIDE, &[1; 4096]).unwrap());
+    fs.fdatasync(file).unwrap();
+    fs.write_at(file, 40 * STRIDE, &[1; 4096]).unwrap();
+    let start = fs.io.delayed_extent(file, 0).map(|extent| extent.start);
     let opened = std::fs::File::open(dir.path().join("f")).unwrap();
     let is_delayed = needs::is_delayed(&opened, 40 * STRIDE);
     if is_delayed || start.is_some() {
         assert_eq!(start, Some(40 * STRIDE));
     }
-    b.fdatasync(file).unwrap();
-    assert_eq!(b.io.delayed_extent(file, 0).filter(|extent| extent.start <= 40 * STRIDE), None);
+    fs.fdatasync(file).unwrap();
+    assert_eq!(fs.io.delayed_extent(file, 0).filter(|extent| extent.start <= 40 * STRIDE), None);
     is_delayed
 }

@@ -60,12 +60,12 @@ fn logs(dir: &Path) -> Vec<PathBuf> {
 /// Drops the logs from the page cache, as far as the file system lets go of them.
 fn evict_from_page_cache(dir: &Path) {
     let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
     for log in logs(dir) {
-        let file = b.open(&log, OpenHow { write: true, ..OpenHow::default() }).unwrap();
-        b.fdatasync(file).unwrap();
-        b.drop_cache(file).unwrap();
-        b.close(file).unwrap();
+        let file = fs.open(&log, OpenHow { write: true, ..OpenHow::default() }).unwrap();
+        fs.fdatasync(file).unwrap();
+        fs.drop_cache(file).unwrap();
+        fs.close(file).unwrap();
     }
 }
 

@@ -25,8 +25,8 @@ fn commits_are_measured_only_with_autotune_and_without_results_for_this_machine(
         let flags = Flags { data_dir: Some(vec![dir.path().into()]), ..flags };
         let config = ServerConfig::resolve(flags, &[0]).unwrap();
         let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-        let b = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
-        calibration::load(b, &config, EngineKind::Syscall, &facts).map(|costs| costs.dsync_us)
+        let fs = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
+        calibration::load(fs, &config, EngineKind::Syscall, &facts).map(|costs| costs.dsync_us)
     };
     assert_eq!(dsync_us(Flags { autotune: Some(AutotuneFlag::Off), ..Flags::default() }), None);
     assert!(!file.exists() && dsync_us(Flags::default()).is_some());

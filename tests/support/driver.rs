@@ -71,8 +71,8 @@ pub fn log_dir() -> PathBuf {
 }
 
 pub fn create_topic(world: &World, io: &mut SimIo) -> bool {
-    let mut b = BlockingFs::new(io, Pool::new(8 << 20));
-    let created = create(&mut b, &log_dir(), Uuid::from_u128(7), 0);
+    let mut fs = BlockingFs::new(io, Pool::new(8 << 20));
+    let created = create(&mut fs, &log_dir(), Uuid::from_u128(7), 0);
     assert!(created.is_ok() || world.stopped(), "{created:?}");
     created.is_ok()
 }
@@ -108,14 +108,14 @@ impl Driver {
         let mut io = world.engine();
         let data = DataDir::new(DATA);
         let params = {
-            let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
+            let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
             let stop = |error| OpenError::Io { what: "starting", path: DATA.into(), errno: error };
-            let clean = data.take_clean_marker(&mut b).map_err(|_| stop(Errno::EIO))?;
-            let read = |b: &mut BlockingFs<'_, SimIo>, which| {
-                data.read_checkpoint(b, which).map_err(|_| stop(Errno::EIO))
+            let clean = data.take_clean_marker(&mut fs).map_err(|_| stop(Errno::EIO))?;
+            let read = |fs: &mut BlockingFs<'_, SimIo>, which| {
+                data.read_checkpoint(fs, which).map_err(|_| stop(Errno::EIO))
             };
-            let points = read(&mut b, Checkpoint::RecoveryPoint)?;
-            let starts = read(&mut b, Checkpoint::LogStart)?;
+            let points = read(&mut fs, Checkpoint::RecoveryPoint)?;
+            let starts = read(&mut fs, Checkpoint::LogStart)?;
             let key = (TOPIC.to_string(), 0);
             OpenParams {
                 clean,
@@ -134,8 +134,8 @@ impl Driver {
         params: OpenParams,
     ) -> Result<Driver, OpenError> {
         let pool = Pool::new(64 << 20);
-        let mut b = BlockingFs::new(&mut io, pool.clone());
-        let (log, report) = open(&mut b, &log_dir(), &params, &pool)?;
+        let mut fs = BlockingFs::new(&mut io, pool.clone());
+        let (log, report) = open(&mut fs, &log_dir(), &params, &pool)?;
         Ok(Driver {
             world: world.clone(),
             io,
@@ -316,8 +316,8 @@ impl Driver {
         }
         assert!(self.log.closed_clean(), "{:?}", self.log);
         self.checkpoint()?;
-        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
-        DataDir::new(DATA).write_clean_marker(&mut b).map_err(|_| Stopped)
+        let mut fs = BlockingFs::new(&mut self.io, self.pool.clone());
+        DataDir::new(DATA).write_clean_marker(&mut fs).map_err(|_| Stopped)
     }
 
     /// Checkpoints the recovery point and the log start, as a server does periodically.
@@ -332,11 +332,11 @@ impl Driver {
             false => Default::default(),
         };
         let data = DataDir::new(DATA);
-        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
+        let mut fs = BlockingFs::new(&mut self.io, self.pool.clone());
         let written = data
-            .replace_checkpoint(&mut b, Checkpoint::RecoveryPoint, &points)
-            .and_then(|()| data.replace_checkpoint(&mut b, Checkpoint::LogStart, &starts));
-        let foreign = std::mem::take(&mut b.foreign);
+            .replace_checkpoint(&mut fs, Checkpoint::RecoveryPoint, &points)
+            .and_then(|()| data.replace_checkpoint(&mut fs, Checkpoint::LogStart, &starts));
+        let foreign = std::mem::take(&mut fs.foreign);
         let now = self.io.now();
         for done in foreign {
             let tag = LocalTag(u32::try_from(done.tag.0).expect("the log's"));
@@ -352,9 +352,9 @@ impl Driver {
         let Some(start) = start else { return Ok(()) };
         let starts = [((TOPIC.to_string(), 0), start)].into();
         let data = DataDir::new(DATA);
-        let mut b = BlockingFs::new(&mut self.io, self.pool.clone());
-        let written = data.replace_checkpoint(&mut b, Checkpoint::LogStart, &starts);
-        let foreign = std::mem::take(&mut b.foreign);
+        let mut fs = BlockingFs::new(&mut self.io, self.pool.clone());
+        let written = data.replace_checkpoint(&mut fs, Checkpoint::LogStart, &starts);
+        let foreign = std::mem::take(&mut fs.foreign);
         let now = self.io.now();
         for done in foreign {
             let tag = LocalTag(u32::try_from(done.tag.0).expect("the log's"));

@@ -73,14 +73,14 @@ impl ModelStore {
     /// Makes the log's directory agree with the last commit.
     pub fn save(&self, world: &World, dir: &Path) -> Result<(), Errno> {
         let (mut io, path) = (world.engine(), dir.join(SAVED_MANIFEST_FILE));
-        let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
+        let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
         match &self.committed {
             Some(manifest) => {
                 let saved = SavedManifest::new(STORE_URL, manifest);
-                b.replace_file(&path, &saved.render())
+                fs.replace_file(&path, &saved.render())
             }
-            None if world.read_file(&path).is_none() => b.sync_dir(dir),
-            None => b.unlink(&path).and_then(|()| b.sync_dir(dir)),
+            None if world.read_file(&path).is_none() => fs.sync_dir(dir),
+            None => fs.unlink(&path).and_then(|()| fs.sync_dir(dir)),
         }
     }
 

@@ -47,18 +47,18 @@ pub(super) struct TxnIndexes<'a> {
 
 impl<'a> TxnIndexes<'a> {
     pub fn list<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &'a Path,
         found_max: usize,
     ) -> Result<TxnIndexes<'a>, Error> {
-        let listed = b.list(dir).map_err(Error::io("listing", dir))?;
+        let listed = fs.list(dir).map_err(Error::io("listing", dir))?;
         let files = listed.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
         let is_index =
             |file: &SegmentFile| file.kind == FileKind::TxnIndex && file.state == FileState::Live;
         let mut entries = BTreeMap::new();
         for file in files.filter(is_index) {
             let path = dir.join(file.to_string());
-            let len = match b.stat(&path) {
+            let len = match fs.stat(&path) {
                 Err(Errno::ENOENT) => continue,
                 stat => stat.map_err(Error::io("inspecting", &path))?.len,
             };
@@ -79,7 +79,7 @@ impl<'a> TxnIndexes<'a> {
     /// too many, the window covers only the first of these offsets.
     pub fn overlapping<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         base: i64,
         offsets: Range<i64>,
     ) -> Result<AbortedWindow, Error> {
@@ -87,12 +87,12 @@ impl<'a> TxnIndexes<'a> {
         // A transaction is listed in the segment that holds its abort marker.
         for (base, _) in self.entries.range(base..) {
             let path = self.dir.join(file_name(*base, FileKind::TxnIndex));
-            let file = match b.open(&path, OpenHow::default()) {
+            let file = match fs.open(&path, OpenHow::default()) {
                 Err(Errno::ENOENT) => continue,
                 opened => opened.map_err(Error::io("opening", &path))?,
             };
-            let is_complete = self.search(b, file, &path, &mut window);
-            b.close(file).map_err(Error::io("closing", &path))?;
+            let is_complete = self.search(fs, file, &path, &mut window);
+            fs.close(file).map_err(Error::io("closing", &path))?;
             if is_complete? {
                 break;
             }
@@ -103,14 +103,14 @@ impl<'a> TxnIndexes<'a> {
     /// Searches one file. Returns true if no later entry can overlap the window.
     fn search<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         file: FileId,
         path: &Path,
         window: &mut AbortedWindow,
     ) -> Result<bool, Error> {
         let (mut bytes, mut pos) = (vec![0; READ_BYTES], 0);
         loop {
-            let read = b.read_at(file, pos, &mut bytes).map_err(Error::io("reading", path))?;
+            let read = fs.read_at(file, pos, &mut bytes).map_err(Error::io("reading", path))?;
             for entry in txn_index::entries(&bytes[..read]) {
                 let entry = entry.map_err(|why| Error::Damaged {
                     path: path.to_path_buf(),

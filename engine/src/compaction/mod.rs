@@ -80,12 +80,12 @@ pub struct CompactionJob<'a> {
 /// The callbacks of a pass into its caller.
 pub trait PassHost<I: Io> {
     /// Reports bytes read or written. May block to throttle the pass, or fail to abort it.
-    fn moved(&mut self, b: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error>;
+    fn moved(&mut self, fs: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error>;
 
     /// Replaces old segments with new ones, whose content is already durable.
     fn exchange(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error>;
@@ -101,12 +101,12 @@ impl<I: Io> PassHost<I> for OfflineHost<'_> {
 
     fn exchange(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error> {
-        commit(b, self.0, new)?;
-        finish_swap(b, self.0, old, new)
+        commit(fs, self.0, new)?;
+        finish_swap(fs, self.0, old, new)
     }
 }
 
@@ -129,21 +129,21 @@ pub struct PassResult {
 
 /// Runs one compaction pass, within a memory budget.
 pub fn run<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     job: &CompactionJob<'_>,
     budget: PassBudget,
     host: &mut impl PassHost<I>,
 ) -> Result<PassResult, Error> {
     if !job.is_dry {
-        roll_back(b, job.dir)?;
+        roll_back(fs, job.dir)?;
     }
     let records_max = u64::try_from(job.rules.end.saturating_sub(job.first_dirty)).unwrap_or(0);
     let key_map_bytes = job.memory.min(budget.key_map_bytes_max());
     let mut keys = KeyMap::new(key_map_bytes, job.first_dirty, records_max);
     let PassLimits { batch_bytes_max, transactions_max } = budget.limits(keys.bytes());
-    let txn_indexes = TxnIndexes::list(b, job.dir, transactions_max)?;
+    let txn_indexes = TxnIndexes::list(fs, job.dir, transactions_max)?;
     let input = Input { job, txn_indexes, batch_bytes_max, transactions_max };
-    let clean_to = read_keys(b, &input, &mut keys, host)?;
+    let clean_to = read_keys(fs, &input, &mut keys, host)?;
     let filter = Filter::new(&keys, clean_to, job.rules, job.producers, job.asked, batch_bytes_max);
     let mut pass = Pass {
         input,
@@ -162,11 +162,11 @@ pub fn run<I: Io>(
     let mut rest = job.segments.get(..copied).unwrap_or_default();
     while !rest.is_empty() {
         let (group, others) = rest.split_at(group_len(rest, &pass.input));
-        let new = match pass.copy(b, group, host) {
+        let new = match pass.copy(fs, group, host) {
             Ok(new) => new,
             Err(error) => {
                 // Remove the incomplete segments: the disk may be full.
-                let _ = if job.is_dry { Ok(()) } else { roll_back(b, job.dir) };
+                let _ = if job.is_dry { Ok(()) } else { roll_back(fs, job.dir) };
                 return Err(error);
             }
         };
@@ -175,7 +175,7 @@ pub fn run<I: Io>(
         done.bytes_before += group.iter().map(|one| one.len).sum::<u64>();
         done.bytes_after += new.iter().map(|one| one.len).sum::<u64>();
         if !job.is_dry {
-            host.exchange(b, group, &new)?;
+            host.exchange(fs, group, &new)?;
         }
         rest = others;
     }
@@ -201,23 +201,23 @@ impl Input<'_, '_> {
 
     fn open<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         segment: &OldSegment,
     ) -> Result<SegmentReader, Error> {
-        SegmentReader::open(b, self.job.dir, segment, self.batch_bytes_max)
+        SegmentReader::open(fs, self.job.dir, segment, self.batch_bytes_max)
     }
 
     /// Loads the next aborted transactions, unless `transactions` covers this batch of `segment`.
     fn load_aborted<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         segment: &OldSegment,
         header: &BatchHeader,
         transactions: &mut TransactionTracker,
     ) -> Result<(), Error> {
         if !transactions.covers(header) {
             let offsets = header.base_offset..self.end_of(segment);
-            transactions.learn_window(self.txn_indexes.overlapping(b, segment.base, offsets)?);
+            transactions.learn_window(self.txn_indexes.overlapping(fs, segment.base, offsets)?);
         }
         Ok(())
     }
@@ -238,7 +238,7 @@ struct KeyScan<'a> {
 
 /// Fills the key map from the first dirty offset on. Returns the end of the range that it covers.
 fn read_keys<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     input: &Input<'_, '_>,
     keys: &mut KeyMap,
     host: &mut impl PassHost<I>,
@@ -248,9 +248,9 @@ fn read_keys<I: Io>(
     let transactions = TransactionTracker::default();
     let mut scan = KeyScan { keys, first_dirty, transactions, unpacker, hashed: Vec::new() };
     for segment in job.segments.iter().filter(|segment| input.end_of(segment) > first_dirty) {
-        let mut source = input.open(b, segment)?;
-        let read = scan.add_segment(b, input, segment, &mut source, host);
-        source.close(b)?;
+        let mut source = input.open(fs, segment)?;
+        let read = scan.add_segment(fs, input, segment, &mut source, host);
+        source.close(fs)?;
         if let Some(known_to) = read? {
             if known_to <= first_dirty {
                 let path = job.dir.join(file_name(segment.base, FileKind::Log));
@@ -266,19 +266,19 @@ impl KeyScan<'_> {
     /// Adds the keys of one segment. If the map fills up, returns the first offset left out.
     fn add_segment<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         input: &Input<'_, '_>,
         segment: &OldSegment,
         source: &mut SegmentReader,
         host: &mut impl PassHost<I>,
     ) -> Result<Option<i64>, Error> {
-        while let Some((header, bytes)) = source.next(b)? {
-            input.load_aborted(b, segment, &header, &mut self.transactions)?;
+        while let Some((header, bytes)) = source.next(fs)? {
+            input.load_aborted(fs, segment, &header, &mut self.transactions)?;
             let full_at = self.add_batch(&header, bytes).map_err(|why| source.unreadable(&why))?;
             if full_at.is_some() {
                 return Ok(full_at);
             }
-            host.moved(b, header.total_len() as u64)?;
+            host.moved(fs, header.total_len() as u64)?;
         }
         Ok(None)
     }
@@ -357,7 +357,7 @@ impl Pass<'_, '_> {
     /// them.
     fn copy<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         group: &[OldSegment],
         host: &mut impl PassHost<I>,
     ) -> Result<Vec<NewSegment>, Error> {
@@ -367,35 +367,35 @@ impl Pass<'_, '_> {
         let old_bytes = group.iter().map(|segment| segment.len).sum();
         self.bytes_max = job.segment_bytes.max(old_bytes);
         self.index_limits = self.budget.index_limits(job.index_limits, old_bytes);
-        let mut output = SegmentWriter::begin(b, dir, first.base, self.index_limits)?;
+        let mut output = SegmentWriter::begin(fs, dir, first.base, self.index_limits)?;
         for segment in group {
-            let copied = self.copy_one(b, *segment, &mut output, &mut new, host);
+            let copied = self.copy_one(fs, *segment, &mut output, &mut new, host);
             if let Err(error) = copied {
-                output.abandon(b);
+                output.abandon(fs);
                 return Err(error);
             }
         }
-        new.push(output.finish(b, dir)?);
+        new.push(output.finish(fs, dir)?);
         Ok(new)
     }
 
     fn copy_one<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         segment: OldSegment,
         output: &mut SegmentWriter,
         new: &mut Vec<NewSegment>,
         host: &mut impl PassHost<I>,
     ) -> Result<(), Error> {
-        let mut source = self.input.open(b, &segment)?;
-        let copied = self.copy_batches(b, &segment, &mut source, output, new, host);
-        source.close(b)?;
+        let mut source = self.input.open(fs, &segment)?;
+        let copied = self.copy_batches(fs, &segment, &mut source, output, new, host);
+        source.close(fs)?;
         copied
     }
 
     fn copy_batches<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         segment: &OldSegment,
         source: &mut SegmentReader,
         output: &mut SegmentWriter,
@@ -404,8 +404,8 @@ impl Pass<'_, '_> {
     ) -> Result<(), Error> {
         let job = self.input.job;
         let dir = Some(job.dir).filter(|_| !job.is_dry);
-        while let Some((header, bytes)) = source.next(b)? {
-            self.input.load_aborted(b, segment, &header, self.filter.transactions())?;
+        while let Some((header, bytes)) = source.next(fs)? {
+            self.input.load_aborted(fs, segment, &header, self.filter.transactions())?;
             let mut moved = header.total_len() as u64;
             let (left, ended) = match self.filter.pass(&header, bytes) {
                 Ok(filtered) => filtered,
@@ -414,14 +414,14 @@ impl Pass<'_, '_> {
             if let Some(left) = left {
                 if !output.has_capacity(&left.header, self.bytes_max) {
                     let next =
-                        SegmentWriter::begin(b, dir, left.header.base_offset, self.index_limits)?;
-                    new.push(std::mem::replace(output, next).finish(b, dir)?);
+                        SegmentWriter::begin(fs, dir, left.header.base_offset, self.index_limits)?;
+                    new.push(std::mem::replace(output, next).finish(fs, dir)?);
                 }
-                output.push(b, &left.header, left.bytes)?;
+                output.push(fs, &left.header, left.bytes)?;
                 moved += left.bytes.len() as u64;
             }
             ended.iter().for_each(|ended| output.add_aborted(ended));
-            host.moved(b, moved)?;
+            host.moved(fs, moved)?;
         }
         Ok(())
     }

@@ -46,12 +46,12 @@ pub(super) struct SegmentWriter {
 impl SegmentWriter {
     /// Starts a segment. Without a directory, nothing is written.
     pub fn begin<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: Option<&Path>,
         base: i64,
         limits: IndexLimits,
     ) -> Result<SegmentWriter, Error> {
-        let log = dir.map(|dir| create(b, path_of(dir, base, FileKind::Log, FileState::Cleaned)));
+        let log = dir.map(|dir| create(fs, path_of(dir, base, FileKind::Log, FileState::Cleaned)));
         Ok(SegmentWriter {
             log: log.transpose()?,
             base,
@@ -72,7 +72,7 @@ impl SegmentWriter {
 
     pub fn push<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         header: &BatchHeader,
         bytes: &[u8],
     ) -> Result<(), Error> {
@@ -91,7 +91,7 @@ impl SegmentWriter {
             self.unwritten.extend_from_slice(part);
             self.len += part.len() as u64;
             if self.unwritten.len() == CHUNK_BYTES {
-                self.write(b)?;
+                self.write(fs)?;
             }
             rest = behind;
         }
@@ -103,10 +103,10 @@ impl SegmentWriter {
         self.txn_index.extend_from_slice(&aborted.encode());
     }
 
-    fn write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<(), Error> {
+    fn write<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Result<(), Error> {
         let Some((file, path)) = &self.log else { return Ok(()) };
         let pos = self.len - self.unwritten.len() as u64;
-        b.write_at(*file, pos, &self.unwritten).map_err(Error::io("writing", path))?;
+        fs.write_at(*file, pos, &self.unwritten).map_err(Error::io("writing", path))?;
         self.unwritten.clear();
         Ok(())
     }
@@ -114,18 +114,18 @@ impl SegmentWriter {
     /// Completes the segment and syncs its files. Their directory entries are not durable yet.
     pub fn finish<I: Io>(
         mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: Option<&Path>,
     ) -> Result<NewSegment, Error> {
         self.time_index.extend(self.builder.close().into_iter().flat_map(|last| last.encode()));
-        if let Err(error) = self.write(b) {
-            self.abandon(b);
+        if let Err(error) = self.write(fs) {
+            self.abandon(fs);
             return Err(error);
         }
         if let Some((file, path)) = self.log.take() {
             // Drop the new file's pages, so that they do not evict hot data from the page cache.
-            let flushed = b.fdatasync(file).and_then(|()| b.drop_cache(file));
-            b.close(file).map_err(Error::io("closing", &path))?;
+            let flushed = fs.fdatasync(file).and_then(|()| fs.drop_cache(file));
+            fs.close(file).map_err(Error::io("closing", &path))?;
             flushed.map_err(Error::io("flushing", &path))?;
         }
         if let Some(dir) = dir {
@@ -137,9 +137,9 @@ impl SegmentWriter {
             ];
             for (kind, bytes) in files {
                 let Some(bytes) = bytes else { continue };
-                let (file, path) = create(b, path_of(dir, self.base, kind, FileState::Cleaned))?;
-                let written = write_in_chunks(b, file, bytes).and_then(|()| b.fdatasync(file));
-                b.close(file).map_err(Error::io("closing", &path))?;
+                let (file, path) = create(fs, path_of(dir, self.base, kind, FileState::Cleaned))?;
+                let written = write_in_chunks(fs, file, bytes).and_then(|()| fs.fdatasync(file));
+                fs.close(file).map_err(Error::io("closing", &path))?;
                 written.map_err(Error::io("writing", &path))?;
             }
         }
@@ -148,25 +148,25 @@ impl SegmentWriter {
     }
 
     /// Closes the file of a discarded segment.
-    pub fn abandon<I: Io>(self, b: &mut BlockingFs<'_, I>) {
+    pub fn abandon<I: Io>(self, fs: &mut BlockingFs<'_, I>) {
         if let Some((file, _)) = self.log {
-            let _ = b.close(file); // the content is discarded
+            let _ = fs.close(file); // the content is discarded
         }
     }
 }
 
 /// Writes a whole file in chunks, to avoid a large pool buffer.
 fn write_in_chunks<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     file: FileId,
     bytes: &[u8],
 ) -> Result<(), Errno> {
     let mut chunks = (0..).step_by(CHUNK_BYTES).zip(bytes.chunks(CHUNK_BYTES));
-    chunks.try_for_each(|(pos, chunk)| b.write_at(file, pos, chunk))
+    chunks.try_for_each(|(pos, chunk)| fs.write_at(file, pos, chunk))
 }
 
-fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: PathBuf) -> Result<(FileId, PathBuf), Error> {
+fn create<I: Io>(fs: &mut BlockingFs<'_, I>, path: PathBuf) -> Result<(FileId, PathBuf), Error> {
     let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-    let file = b.open(&path, how).map_err(Error::io("creating", &path))?;
+    let file = fs.open(&path, how).map_err(Error::io("creating", &path))?;
     Ok((file, path))
 }

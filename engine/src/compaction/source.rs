@@ -31,14 +31,14 @@ pub(super) struct SegmentReader {
 
 impl SegmentReader {
     pub fn open<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         segment: &OldSegment,
         batch_bytes_max: usize,
     ) -> Result<SegmentReader, Error> {
         let OldSegment { base, len, .. } = *segment;
         let path = dir.join(file_name(base, FileKind::Log));
-        let file = b.open(&path, OpenHow::default()).map_err(Error::io("opening", &path))?;
+        let file = fs.open(&path, OpenHow::default()).map_err(Error::io("opening", &path))?;
         Ok(SegmentReader {
             path,
             file,
@@ -53,7 +53,7 @@ impl SegmentReader {
     /// The next batch; `None` at the end.
     pub fn next<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
     ) -> Result<Option<(BatchHeader, &[u8])>, Error> {
         if self.pos() >= self.len {
             return Ok(None);
@@ -73,7 +73,7 @@ impl SegmentReader {
                     if need > self.batch_bytes_max {
                         return Err(self.unreadable(TOO_LARGE));
                     }
-                    self.read(b, need)?;
+                    self.read(fs, need)?;
                 }
                 Err(fault) => return Err(self.damaged(&fault)),
             }
@@ -103,7 +103,7 @@ impl SegmentReader {
     }
 
     /// Moves the window to the next batch and fills it with at least `need` bytes.
-    fn read<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, need: usize) -> Result<(), Error> {
+    fn read<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, need: usize) -> Result<(), Error> {
         self.at = self.pos();
         self.window.drain(..std::mem::take(&mut self.consumed));
         let left = usize::try_from(self.len - self.at).unwrap_or(usize::MAX);
@@ -113,7 +113,7 @@ impl SegmentReader {
             let have = self.window.len();
             self.window.resize(len.min(have + CHUNK_BYTES), 0);
             let into = self.window.get_mut(have..).unwrap_or_default();
-            let read = b.read_once_at(self.file, self.at + have as u64, into);
+            let read = fs.read_once_at(self.file, self.at + have as u64, into);
             if read == Err(Errno::EIO) {
                 let (path, pos) = (self.path.clone(), self.at + have as u64);
                 return Err(Error::Damaged { path, pos, why: Errno::EIO.to_string() });
@@ -127,7 +127,7 @@ impl SegmentReader {
         if self.window.len() < need { Err(self.damaged(&"unexpected end of file")) } else { Ok(()) }
     }
 
-    pub fn close<I: Io>(self, b: &mut BlockingFs<'_, I>) -> Result<(), Error> {
-        b.close(self.file).map_err(Error::io("closing", &self.path))
+    pub fn close<I: Io>(self, fs: &mut BlockingFs<'_, I>) -> Result<(), Error> {
+        fs.close(self.file).map_err(Error::io("closing", &self.path))
     }
 }

@@ -77,8 +77,8 @@ impl LogSurvey {
 }
 
 /// Scans a whole log. An invalid tail of the active segment is ignored: a server may be writing it.
-pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey, Error> {
-    let entries = b.list(dir).map_err(Error::io("listing", dir))?;
+pub fn survey<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey, Error> {
+    let entries = fs.list(dir).map_err(Error::io("listing", dir))?;
     let mut files: BTreeMap<i64, OldSegment> = BTreeMap::new();
     for file in entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name)) {
         // The `.txnindex` of an evicted segment has no `.log`.
@@ -87,7 +87,7 @@ pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey,
             continue;
         }
         let path = dir.join(file.to_string());
-        let len = b.stat(&path).map_err(Error::io("inspecting", &path))?.len;
+        let len = fs.stat(&path).map_err(Error::io("inspecting", &path))?.len;
         let empty = OldSegment { base: file.offset, len: 0, index_len: 0, time_index_len: 0 };
         let segment = files.entry(file.offset).or_insert(empty);
         match file.kind {
@@ -100,10 +100,10 @@ pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey,
     let mut survey = LogSurvey { segments: files.into_values().collect(), ..LogSurvey::default() };
     let mut unpacker = Unpacker::new(UNPACKED_BYTES_MAX);
     for at in 0..survey.segments.len() {
-        let mut source = SegmentReader::open(b, dir, &survey.segments[at], usize::MAX)?;
-        let read = read(b, &mut source, &mut survey, &mut unpacker);
+        let mut source = SegmentReader::open(fs, dir, &survey.segments[at], usize::MAX)?;
+        let read = read(fs, &mut source, &mut survey, &mut unpacker);
         let end = source.pos();
-        source.close(b)?;
+        source.close(fs)?;
         match read {
             Err(Error::Damaged { .. }) if at + 1 == survey.segments.len() => {
                 survey.segments[at].len = end;
@@ -115,14 +115,14 @@ pub fn survey<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<LogSurvey,
 }
 
 fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     source: &mut SegmentReader,
     survey: &mut LogSurvey,
     unpacker: &mut Unpacker,
 ) -> Result<(), Error> {
     survey.newest_ms.push(-1);
     survey.aborted_from = None;
-    while let Some((header, bytes)) = source.next(b)? {
+    while let Some((header, bytes)) = source.next(fs)? {
         let marker = if header.is_control() {
             marker_of(unpacker, &header, bytes).unwrap_or(None)
         } else {

@@ -21,12 +21,12 @@ use crate::io::{Errno, Io};
 const FILES: [FileKind; 4] =
     [FileKind::Log, FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex];
 
-fn sync<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
-    b.sync_dir(dir).map_err(Error::io("syncing", dir))
+fn sync<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
+    fs.sync_dir(dir).map_err(Error::io("syncing", dir))
 }
 
 fn rename<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     new: &NewSegment,
     from: FileState,
@@ -37,7 +37,8 @@ fn rename<I: Io>(
             continue;
         }
         let from = path_of(dir, new.base, kind, from);
-        b.rename(&from, &path_of(dir, new.base, kind, to)).map_err(Error::io("renaming", &from))?;
+        fs.rename(&from, &path_of(dir, new.base, kind, to))
+            .map_err(Error::io("renaming", &from))?;
     }
     Ok(())
 }
@@ -45,20 +46,20 @@ fn rename<I: Io>(
 /// Renames the new segments from `.cleaned` to `.swap`: last to first, with a directory fsync after
 /// each, so that none takes effect before all are committed.
 pub fn commit<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     new: &[NewSegment],
 ) -> Result<(), Error> {
     for one in new.iter().rev() {
-        rename(b, dir, one, FileState::Cleaned, FileState::Swap)?;
-        sync(b, dir)?;
+        rename(fs, dir, one, FileState::Cleaned, FileState::Swap)?;
+        sync(fs, dir)?;
     }
     Ok(())
 }
 
 /// Deletes the old segments and renames the `.swap` files to their final names.
 pub fn finish_swap<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     old: &[OldSegment],
     new: &[NewSegment],
@@ -69,21 +70,21 @@ pub fn finish_swap<I: Io>(
         for kind in FileKind::ALL.into_iter().rev() {
             // The producer snapshot at the base offset of a new segment stays valid.
             if kind != FileKind::Snapshot || !begins(one.base) {
-                remove(b, dir, SegmentFile::live(one.base, kind))?;
+                remove(fs, dir, SegmentFile::live(one.base, kind))?;
             }
         }
     }
     // Sync the unlinks first, or a power cut could leave old segments beside the new ones.
-    sync(b, dir)?;
+    sync(fs, dir)?;
     for one in new {
-        rename(b, dir, one, FileState::Swap, FileState::Live)?;
+        rename(fs, dir, one, FileState::Swap, FileState::Live)?;
     }
-    sync(b, dir)
+    sync(fs, dir)
 }
 
-fn remove<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, file: SegmentFile) -> Result<(), Error> {
+fn remove<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path, file: SegmentFile) -> Result<(), Error> {
     let path = dir.join(file.to_string());
-    match b.unlink(&path) {
+    match fs.unlink(&path) {
         Ok(()) | Err(Errno::ENOENT) => Ok(()),
         Err(errno) => Err(Error::io("removing", &path)(errno)),
     }
@@ -91,8 +92,8 @@ fn remove<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, file: SegmentFile) -> Re
 
 /// Deletes the `.cleaned` and `.swap` files of an interrupted pass, leaving the old log. Files
 /// without a matching `.log` stay: they belong to an index that the server is rebuilding.
-pub fn roll_back<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
-    let entries = b.list(dir).map_err(Error::io("listing", dir))?;
+pub fn roll_back<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Error> {
+    let entries = fs.list(dir).map_err(Error::io("listing", dir))?;
     let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
     let is_new = |file: &SegmentFile| matches!(file.state, FileState::Cleaned | FileState::Swap);
     let new: Vec<SegmentFile> = files.filter(is_new).collect();
@@ -104,8 +105,8 @@ pub fn roll_back<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Err
         // Revert the commit before deleting anything: that invalidates all new segments.
         let back = SegmentFile { state: FileState::Cleaned, ..swap };
         let (from, to) = (dir.join(swap.to_string()), dir.join(back.to_string()));
-        b.rename(&from, &to).map_err(Error::io("renaming", &from))?;
-        sync(b, dir)?;
+        fs.rename(&from, &to).map_err(Error::io("renaming", &from))?;
+        sync(fs, dir)?;
     }
     let mut rest: Vec<SegmentFile> = new.into_iter().filter(|one| *one != swap).collect();
     rest.retain(|file| begun.contains(&file.offset));
@@ -115,9 +116,9 @@ pub fn roll_back<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Err
     rest.dedup();
     for file in rest {
         if file.offset == first && file.kind == FileKind::Log {
-            sync(b, dir)?;
+            sync(fs, dir)?;
         }
-        remove(b, dir, file)?;
+        remove(fs, dir, file)?;
     }
-    sync(b, dir)
+    sync(fs, dir)
 }

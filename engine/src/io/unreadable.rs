@@ -43,21 +43,21 @@ impl UnreadableBlocks {
     /// must not extend beyond the end of the file.
     pub fn read_at<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         file: FileId,
         pos: u64,
         buf: &mut [u8],
     ) -> Result<usize, Errno> {
         if self.first_in(pos..pos + buf.len() as u64).is_none() {
-            match b.read_at(file, pos, buf) {
+            match fs.read_at(file, pos, buf) {
                 Err(Errno::EIO) => {}
                 read => return read,
             }
             // The failed folio stays in the page cache, and may cover readable blocks too.
-            b.io.advise_random(file);
-            b.drop_cache(file)?;
+            fs.io.advise_random(file);
+            fs.drop_cache(file)?;
         }
-        self.read_blocks(pos, buf, |pos, block| b.read_at(file, pos, block))
+        self.read_blocks(pos, buf, |pos, block| fs.read_at(file, pos, block))
     }
 
     /// Fills `buf` with one call of `read` for each block.
@@ -92,7 +92,7 @@ impl UnreadableBlocks {
     /// Appends `bytes` of the open file `from` to `into`. Unreadable blocks become zeros.
     pub fn copy<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         from: FileId,
         bytes: Range<u64>,
         into: &mut NewFile,
@@ -100,8 +100,8 @@ impl UnreadableBlocks {
         let mut step = Vec::new();
         for pos in bytes.clone().step_by(COPY_STEP_BYTES as usize) {
             step.resize((bytes.end - pos).min(COPY_STEP_BYTES) as usize, 0);
-            let read = self.read_at(b, from, pos, &mut step)?;
-            into.append(b, &step[..read])?;
+            let read = self.read_at(fs, from, pos, &mut step)?;
+            into.append(fs, &step[..read])?;
         }
         Ok(())
     }
@@ -117,18 +117,18 @@ impl NewFile {
     /// Creates or truncates the file, has `fill` write it, and calls `fdatasync`. After an error
     /// the file is removed.
     pub fn write<'a, I: Io>(
-        b: &mut BlockingFs<'a, I>,
+        fs: &mut BlockingFs<'a, I>,
         path: &Path,
         fill: impl FnOnce(&mut BlockingFs<'a, I>, &mut NewFile) -> Result<(), Errno>,
     ) -> Result<(), Errno> {
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-        let file = b.open(path, how)?;
-        let written = fill(b, &mut NewFile { file, len: 0 }).and_then(|()| b.fdatasync(file));
-        written.and(b.close(file)).inspect_err(|_| _ = b.unlink(path))
+        let file = fs.open(path, how)?;
+        let written = fill(fs, &mut NewFile { file, len: 0 }).and_then(|()| fs.fdatasync(file));
+        written.and(fs.close(file)).inspect_err(|_| _ = fs.unlink(path))
     }
 
-    pub fn append<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, bytes: &[u8]) -> Result<(), Errno> {
-        b.write_at(self.file, self.len, bytes)?;
+    pub fn append<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, bytes: &[u8]) -> Result<(), Errno> {
+        fs.write_at(self.file, self.len, bytes)?;
         self.len += bytes.len() as u64;
         Ok(())
     }
@@ -136,15 +136,15 @@ impl NewFile {
 
 /// Copies a whole file with its modification time, and returns the blocks that became zeros.
 pub fn copy_file<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     from: &Path,
     to: &Path,
 ) -> Result<UnreadableBlocks, Errno> {
-    let (stat, mut unreadable) = (b.stat(from)?, UnreadableBlocks::default());
-    let source = b.open(from, OpenHow::default())?;
-    let copied = NewFile::write(b, to, |b, into| {
-        unreadable.copy(b, source, 0..stat.len, into)?;
-        b.io.set_modified(to, stat.modified_ms)
+    let (stat, mut unreadable) = (fs.stat(from)?, UnreadableBlocks::default());
+    let source = fs.open(from, OpenHow::default())?;
+    let copied = NewFile::write(fs, to, |fs, into| {
+        unreadable.copy(fs, source, 0..stat.len, into)?;
+        fs.io.set_modified(to, stat.modified_ms)
     });
-    copied.and(b.close(source)).map(|()| unreadable)
+    copied.and(fs.close(source)).map(|()| unreadable)
 }

@@ -181,17 +181,17 @@ impl DataDir {
     /// because its partition is unknown.
     pub fn scan<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
     ) -> Result<Vec<PartitionPath>, DataDirError> {
-        self.scan_all(b).map(|(logs, _)| logs)
+        self.scan_all(fs).map(|(logs, _)| logs)
     }
 
     /// Like [`DataDir::scan`], and also returns the unrecognised directories.
     pub fn scan_all<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
     ) -> Result<(Vec<PartitionPath>, Vec<PathBuf>), DataDirError> {
-        let entries = b.list(&self.path).map_err(io("listing", &self.path))?;
+        let entries = fs.list(&self.path).map_err(io("listing", &self.path))?;
         let (mut found, mut others): (Vec<PartitionPath>, Vec<PathBuf>) = (Vec::new(), Vec::new());
         // Detects two directories for one partition, such as `t-1` and `t-01`.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
@@ -205,7 +205,7 @@ impl DataDir {
                 Err(_) if is_of_system(&entry.name) || entry.name.starts_with(FENCED_PREFIX) => {
                     continue;
                 }
-                Err(error) if holds_log(b, &path) => {
+                Err(error) if holds_log(fs, &path) => {
                     return Err(DataDirError::Foreign { path, error });
                 }
                 Err(_) => {
@@ -231,65 +231,68 @@ impl DataDir {
     /// durable after [`DataDir::sync`].
     pub fn set_aside<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic: &str,
         partition: i32,
         from: &Path,
     ) -> Result<PathBuf, DataDirError> {
         let name = marked_dir_name(topic, partition, random::uuid().as_u128(), DirState::Delete);
         let to = self.path.join(name);
-        b.rename(from, &to).map_err(io("renaming", from))?;
+        fs.rename(from, &to).map_err(io("renaming", from))?;
         Ok(to)
     }
 
     /// Calls `fsync` on the directory, which makes its entries durable.
-    pub fn sync<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
-        b.sync_dir(&self.path).map_err(io("syncing", &self.path))
+    pub fn sync<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
+        fs.sync_dir(&self.path).map_err(io("syncing", &self.path))
     }
 
     /// Returns true if the clean-shutdown marker exists.
-    pub fn has_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> bool {
-        b.stat(&self.path.join(CLEAN_MARKER)).is_ok()
+    pub fn has_clean_marker<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> bool {
+        fs.stat(&self.path.join(CLEAN_MARKER)).is_ok()
     }
 
     /// Durably removes the clean-shutdown marker, and returns whether it existed. This must precede
     /// every append, or a crash would look like a clean shutdown.
     pub fn take_clean_marker<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
     ) -> Result<bool, DataDirError> {
         let path = self.path.join(CLEAN_MARKER);
-        match b.unlink(&path) {
+        match fs.unlink(&path) {
             Err(Errno::ENOENT) => return Ok(false),
             gone => gone.map_err(io("removing", &path))?,
         }
-        self.sync(b)?;
+        self.sync(fs)?;
         Ok(true)
     }
 
     /// Durably writes the clean-shutdown marker. This is the last step of a shutdown, and only
     /// allowed if every log in the directory closed cleanly.
-    pub fn write_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
+    pub fn write_clean_marker<I: Io>(
+        &self,
+        fs: &mut BlockingFs<'_, I>,
+    ) -> Result<(), DataDirError> {
         let path = self.path.join(CLEAN_MARKER);
         let how = OpenHow { write: true, create: true, truncate: true, ..OpenHow::default() };
-        let file = b.open(&path, how).map_err(io("creating", &path))?;
-        let written = b
+        let file = fs.open(&path, how).map_err(io("creating", &path))?;
+        let written = fs
             .write_at(file, 0, render_clean_shutdown(-1).as_bytes())
-            .and_then(|()| b.fdatasync(file));
-        b.close(file).map_err(io("closing", &path))?;
+            .and_then(|()| fs.fdatasync(file));
+        fs.close(file).map_err(io("closing", &path))?;
         written.map_err(io("writing", &path))?;
-        self.sync(b)
+        self.sync(fs)
     }
 
     /// Reads a checkpoint; a missing file counts as empty. A corrupt file is an error, because it
     /// is replaced atomically and no crash can tear it. See also [`Checkpoint::is_derived`].
     pub fn read_checkpoint<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         which: Checkpoint,
     ) -> Result<CheckpointOffsets, DataDirError> {
         let path = self.path.join(which.file_name());
-        let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
+        let bytes = fs.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
         self.parse_checkpoint(which, &bytes.unwrap_or_default())
     }
 
@@ -309,10 +312,10 @@ impl DataDir {
     }
 
     /// Creates missing checkpoints as empty files, as Kafka does at startup.
-    pub fn make_checkpoints<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
+    pub fn make_checkpoints<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<(), DataDirError> {
         for which in Checkpoint::ALL {
             let path = self.path.join(which.file_name());
-            match b.stat(&path) {
+            match fs.stat(&path) {
                 Err(Errno::ENOENT) => {}
                 known => {
                     known.map_err(io("looking at", &path))?;
@@ -320,7 +323,7 @@ impl DataDir {
                 }
             }
             let how = OpenHow { write: true, create: true, ..OpenHow::default() };
-            let made = b.open(&path, how).and_then(|file| b.close(file));
+            let made = fs.open(&path, how).and_then(|file| fs.close(file));
             made.map_err(io("creating", &path))?;
         }
         Ok(())
@@ -328,21 +331,21 @@ impl DataDir {
 
     pub fn replace_checkpoint<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         which: Checkpoint,
         offsets: &CheckpointOffsets,
     ) -> Result<(), DataDirError> {
         let path = self.path.join(which.file_name());
-        b.replace_file(&path, render_checkpoint(offsets).as_bytes()).map_err(io("writing", &path))
+        fs.replace_file(&path, render_checkpoint(offsets).as_bytes()).map_err(io("writing", &path))
     }
 
     /// Reads `meta.properties`. Returns `None` for a new directory.
     pub fn read_meta<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
     ) -> Result<Option<MetaProperties>, DataDirError> {
         let path = self.path.join(META);
-        let bytes = b.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
+        let bytes = fs.read_file(&path, TEXT_BYTES_MAX).map_err(io("reading", &path))?;
         bytes.map(|bytes| MetaProperties::parse(&bytes)).transpose().map_err(|error| {
             let remedy = "restore a valid copy";
             DataDirError::Text { path, error, remedy }
@@ -351,12 +354,12 @@ impl DataDir {
 
     pub fn write_meta<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         meta: &MetaProperties,
         comment: &str,
     ) -> Result<(), DataDirError> {
         let path = self.path.join(META);
-        b.replace_file(&path, meta.render(comment).as_bytes()).map_err(io("writing", &path))
+        fs.replace_file(&path, meta.render(comment).as_bytes()).map_err(io("writing", &path))
     }
 }
 
@@ -386,9 +389,9 @@ fn advice(what: &str, path: &Path, errno: Errno) -> String {
 }
 
 /// Returns true if `dir` holds a partition's files, and false also if it cannot be listed.
-pub fn holds_log<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> bool {
+pub fn holds_log<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> bool {
     let of_log = |name: &str| name == METADATA_NAME || SegmentFile::parse(name).is_some();
-    b.list(dir)
+    fs.list(dir)
         .is_ok_and(|entries| entries.iter().any(|entry| !entry.is_dir && of_log(&entry.name)))
 }
 

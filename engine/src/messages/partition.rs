@@ -100,8 +100,8 @@ impl PartitionSpec {
     }
 
     /// Recovers the log on the caller's thread.
-    pub fn recover<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> RecoveredLog {
-        RecoveredLog(DetachedLog::recover(b, &self.dir, &self.open_params()))
+    pub fn recover<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> RecoveredLog {
+        RecoveredLog(DetachedLog::recover(fs, &self.dir, &self.open_params()))
     }
 }
 

@@ -111,8 +111,8 @@ pub(super) fn save(dirs: &[PathBuf], data: &AccessData) -> Result<(), ControlErr
     let mut io =
         SyscallIo::new(SyscallOptions::inline()).map_err(|error| path_error(&path, error))?;
     let dirs = Vec::from_iter(dirs.iter().map(PathBuf::as_path));
-    let b = &mut BlockingFs::with_retries(&mut io, Pool::new(1 << 20));
-    copies::write_all(b, &dirs, ACCESS_FILE_NAME, text.as_bytes());
+    let fs = &mut BlockingFs::with_retries(&mut io, Pool::new(1 << 20));
+    copies::write_all(fs, &dirs, ACCESS_FILE_NAME, text.as_bytes());
     Ok(())
 }
 

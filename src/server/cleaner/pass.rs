@@ -73,7 +73,7 @@ pub(super) fn query_if_unchanged(
 }
 
 pub(super) fn run<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     link: &mut Link<'_>,
     due: DueLog<'_>,
     resources: Resources,
@@ -83,13 +83,13 @@ pub(super) fn run<I: Io>(
     if may_have_copy {
         // After a restart with another policy, the uploader would take this pass for lost records.
         let (path, end) = (log.dir.join(COMPACTED_FILE), state.closed.ends.growing.to_string());
-        b.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
+        fs.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
             Errno::ENOENT => Error::Changed,
             errno => Error::io("writing", &path)(errno),
         })?;
     }
     let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
-    let segments: Vec<OldSegment> = segments.map(|segment| old_segment(b, log, segment)).collect();
+    let segments: Vec<OldSegment> = segments.map(|segment| old_segment(fs, log, segment)).collect();
     let producers: HashMap<_, _> = state.producers.into_iter().collect();
     let settings = &log.settings;
     let job = CompactionJob {
@@ -97,7 +97,7 @@ pub(super) fn run<I: Io>(
         segments: &segments,
         first_dirty: part.first_dirty,
         rules: FilterRules {
-            now_ms: b.io.wall_ms(),
+            now_ms: fs.io.wall_ms(),
             delete_retention_ms: settings.compaction.delete_retention_ms,
             end: part.end,
         },
@@ -111,12 +111,12 @@ pub(super) fn run<I: Io>(
         is_dry: false,
         asked: None,
     };
-    let began = b.io.now();
+    let began = fs.io.now();
     let rate_bytes = resources.rate_bytes;
     let mut host =
         ServedLog { link, log, rate_bytes, passes, began, charged_bytes: 0, checked_at: began };
     let budget = PassBudget::new(resources.memory_bytes, producers.len());
-    match compaction::run(b, &job, budget, &mut host) {
+    match compaction::run(fs, &job, budget, &mut host) {
         // Retention may delete a segment before the pass has opened it.
         Err(Error::Io { errno: Errno::ENOENT, .. })
             if has_lost_first_segment(link, log, &segments) =>
@@ -135,13 +135,13 @@ fn has_lost_first_segment(link: &mut Link<'_>, log: &ToCompact, segments: &[OldS
 }
 
 fn old_segment<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &ToCompact,
     segment: &CleanerSegment,
 ) -> OldSegment {
     let mut len = |kind| {
         let path = log.dir.join(file_name(segment.base, kind));
-        b.stat(&path).map_or(0, |stat| stat.len)
+        fs.stat(&path).map_or(0, |stat| stat.len)
     };
     OldSegment {
         base: segment.base,
@@ -173,9 +173,9 @@ impl ServedLog<'_, '_> {
 }
 
 impl<I: Io> PassHost<I> for ServedLog<'_, '_> {
-    fn moved(&mut self, b: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error> {
+    fn moved(&mut self, fs: &mut BlockingFs<'_, I>, bytes: u64) -> Result<(), Error> {
         self.charged_bytes += bytes * u64::from(self.passes.load(Relaxed));
-        let now = b.io.now();
+        let now = fs.io.now();
         if now.since(self.checked_at) >= SETTINGS_CHECK_INTERVAL {
             self.check_settings(now)?;
         }
@@ -187,22 +187,24 @@ impl<I: Io> PassHost<I> for ServedLog<'_, '_> {
 
     fn exchange(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         old: &[OldSegment],
         new: &[NewSegment],
     ) -> Result<(), Error> {
         let (log, dir) = (self.log, &self.log.dir);
         let hold = |to| CompactionOrder::Hold { old: old.to_vec(), to };
-        if self.check_settings(b.io.now()).is_err() || !self.link.ask(log, hold) {
-            return compaction::roll_back(b, dir).and(Err(Error::Changed));
+        if self.check_settings(fs.io.now()).is_err() || !self.link.ask(log, hold) {
+            return compaction::roll_back(fs, dir).and(Err(Error::Changed));
         }
-        let committed = compaction::commit(b, dir, new);
+        let committed = compaction::commit(fs, dir, new);
         let exchange = |to| CompactionOrder::Exchange { old: old.to_vec(), new: new.to_vec(), to };
         let taken = committed.is_ok() && self.link.ask(log, exchange);
         let done = match (committed, taken) {
-            (Ok(()), true) => compaction::finish_swap(b, dir, old, new)
+            (Ok(()), true) => compaction::finish_swap(fs, dir, old, new)
                 .map_err(|why| Error::Unnamed(Box::new(why))),
-            (committed, _) => compaction::roll_back(b, dir).and(committed).and(Err(Error::Changed)),
+            (committed, _) => {
+                compaction::roll_back(fs, dir).and(committed).and(Err(Error::Changed))
+            }
         };
         // If the shard refused the swap, nothing changed. A restart completes failed renames.
         let are_named = !taken || done.is_ok();

@@ -115,22 +115,22 @@ impl Rounds {
     /// Runs one round, and returns true if the next should follow at once. `sleep` waits for the
     /// given time and returns true on shutdown.
     pub fn run_one<I: Io>(&mut self, io: &mut I, sleep: &mut dyn FnMut(Duration) -> bool) -> bool {
-        let b = &mut BlockingFs::with_retries(io, Pool::new(POOL_BYTES));
+        let fs = &mut BlockingFs::with_retries(io, Pool::new(POOL_BYTES));
         let link = &mut Link { mailboxes: &self.mailboxes, sleep };
         let mut has_progress = false;
         let is_wanted = |log| self.share.has(log) && !self.failures.uncleanable.contains(&log);
-        for log in due_logs(b, link, is_wanted) {
+        for log in due_logs(fs, link, is_wanted) {
             // The log and its settings may have changed during earlier passes.
             let Some(state) = pass::query_if_unchanged(link, &log, true) else { continue };
-            let Some(part) = due_part(b, &log, &state) else { continue };
+            let Some(part) = due_part(fs, &log, &state) else { continue };
             let mut resources = self.resources;
             if self.failures.large_batches.contains(&log.handle) {
                 resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
             }
             let due = DueLog { log: &log, state, part, may_have_copy: self.has_bucket };
-            b.set_budget(DriveSetup::budget_of(&self.drives, &log.dir));
+            fs.set_budget(DriveSetup::budget_of(&self.drives, &log.dir));
             self.share.passes.fetch_add(1, Relaxed);
-            let result = pass::run(b, link, due, resources, &self.share.passes);
+            let result = pass::run(fs, link, due, resources, &self.share.passes);
             self.share.passes.fetch_sub(1, Relaxed);
             has_progress |= match result {
                 Ok(done) => {
@@ -181,7 +181,7 @@ impl Failures {
 
 /// Returns the logs that are due, highest dirty ratio first.
 fn due_logs<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     link: &mut Link<'_>,
     is_wanted: impl Fn(Handle) -> bool,
 ) -> Vec<ToCompact> {
@@ -199,7 +199,7 @@ fn due_logs<I: Io>(
                 continue;
             };
             answered.insert(log.handle);
-            due.extend(due_part(b, &log, &state).map(|part| (part.dirty_millionths(), log)));
+            due.extend(due_part(fs, &log, &state).map(|part| (part.dirty_millionths(), log)));
         }
         if is_complete {
             break;
@@ -211,34 +211,34 @@ fn due_logs<I: Io>(
 
 /// Returns the range to compact, or `None` if the log is not due.
 fn due_part<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &ToCompact,
     state: &LogToCompact,
 ) -> Option<Cleanable> {
     let closed = Some(&state.closed).filter(|closed| !closed.is_unsound)?;
     let ends = CleanerOffsets { clean_to: log.clean_to, ..closed.ends };
-    let (config, now_ms) = (&log.settings.compaction, b.io.wall_ms());
+    let (config, now_ms) = (&log.settings.compaction, fs.io.wall_ms());
     let part = cleanable(&closed.segments, &ends, config, now_ms);
     let oldest_ms = match config.lag_max_ms {
         i64::MAX => None,
-        _ => oldest_ms(b, log, &closed.segments, part.first_dirty),
+        _ => oldest_ms(fs, log, &closed.segments, part.first_dirty),
     };
     part.is_due(config, oldest_ms, now_ms).then_some(part)
 }
 
 /// The maximum timestamp of the first batch in the first dirty segment.
 fn oldest_ms<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &ToCompact,
     segments: &[CleanerSegment],
     first_dirty: i64,
 ) -> Option<i64> {
     let dirty = segments.partition_point(|segment| segment.base <= first_dirty).saturating_sub(1);
     let base = segments.iter().skip(dirty).find(|segment| segment.bytes > 0)?.base;
-    let file = b.open(&log.dir.join(file_name(base, FileKind::Log)), OpenHow::default()).ok()?;
+    let file = fs.open(&log.dir.join(file_name(base, FileKind::Log)), OpenHow::default()).ok()?;
     let mut head = [0; HEADER_LEN];
-    let read = b.read_at(file, 0, &mut head);
-    let _ = b.close(file); // it was only read
+    let read = fs.read_at(file, 0, &mut head);
+    let _ = fs.close(file); // it was only read
     let header = stored::parse_header(&head[..read.ok()?]).ok()?;
     Some(header.max_timestamp).filter(|time| *time >= 0)
 }

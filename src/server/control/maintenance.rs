@@ -171,22 +171,22 @@ impl<I: Io> Control<I> {
         if self.phase() != Phase::Serving {
             return;
         }
-        let (dirs, b) = (&self.cx.dirs, &mut self.cx.disk.without_retries());
+        let (dirs, fs) = (&self.cx.dirs, &mut self.cx.disk.without_retries());
         for (at, dir) in (0..dirs.dirs().len()).filter_map(|at| Some((at, dirs.online(at)?))) {
             let flag = dir.path().join(SUSPECTS_FLAG);
-            if b.stat(&flag).is_err() || b.unlink(&flag).is_err() {
+            if fs.stat(&flag).is_err() || fs.unlink(&flag).is_err() {
                 continue;
             }
             let open = self.topics.partitions().filter(|(_, one)| one.gauges.if_open().is_some());
             for (topic, one) in open.filter(|(topic, one)| dirs.place(topic, one.index) == Some(at))
             {
                 let dir = dir.log_dir(topic, one.index);
-                for entry in b.list(&dir).unwrap_or_default() {
+                for entry in fs.list(&dir).unwrap_or_default() {
                     let Some(suspect) = Suspect::parse(&entry.name) else { continue };
                     self.cx.shards[usize::from(one.shard.0)]
                         .send(ToShard::suspect(one.handle, suspect));
                     // A report that stays is only inspected once more.
-                    let _ = b.unlink(&dir.join(entry.name));
+                    let _ = fs.unlink(&dir.join(entry.name));
                 }
             }
         }

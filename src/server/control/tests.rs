@@ -29,8 +29,8 @@ fn with(flush: &str) -> TopicSettings {
 /// Starts a control thread with one shard, and returns that shard's inbox.
 fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-    let (data_dirs, topics) = DataDirs::open(&mut b, &["/data".into()], &mut |_| Ok(None)).ok()?;
+    let mut fs = BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let (data_dirs, topics) = DataDirs::open(&mut fs, &["/data".into()], &mut |_| Ok(None)).ok()?;
     let flags = Flags { data_dir: Some(vec!["/data".into()]), ..Flags::default() };
     let (shard, inbox) = ShardBox::new(io.waker());
     let config = ServerConfig::resolve(flags, &[0]).unwrap();
@@ -40,10 +40,10 @@ fn control(world: &World) -> Option<(Control<SimIo>, Receiver<ToShard>)> {
 /// Creates a partition of topic "t" on the disk.
 fn plant(world: &World) {
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-    b.create_dir(Path::new("/data")).unwrap();
-    b.sync_dir(Path::new("/")).unwrap();
-    crate::log::create(&mut b, Path::new("/data/t-0"), uuid::Uuid::from_u128(7), 0).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(16 << 20));
+    fs.create_dir(Path::new("/data")).unwrap();
+    fs.sync_dir(Path::new("/")).unwrap();
+    crate::log::create(&mut fs, Path::new("/data/t-0"), uuid::Uuid::from_u128(7), 0).unwrap();
 }
 
 fn edit(control: &mut Control<SimIo>, edit: impl FnOnce(&mut TopicFile)) -> bool {

@@ -12,7 +12,7 @@ use crate::io::blocking::BlockingFs;
 use crate::server::topic_file::{TopicFile, topic_id};
 
 pub(super) fn settle<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &mut [&mut LoadedDir],
     file: &TopicFile,
 ) -> DirResult {
@@ -27,7 +27,7 @@ pub(super) fn settle<I: Io>(
                     && file.listed_number(topic, index) == number
                     && !dirs.iter().any(|dir| dir.holds(&topic.name, arrival.topic_id, index))
             });
-            dirs[at].end_arrival(b, arrival, topic.map(|topic| topic.name.as_str()))?;
+            dirs[at].end_arrival(fs, arrival, topic.map(|topic| topic.name.as_str()))?;
         }
     }
     Ok(())

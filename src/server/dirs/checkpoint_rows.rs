@@ -24,20 +24,20 @@ pub(super) fn has_copy(which: Checkpoint) -> bool {
 
 impl CheckpointRows {
     pub fn read<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &DataDir,
         which: Checkpoint,
         was_clean: bool,
     ) -> DirResult<CheckpointRows> {
         let checked =
-            has_copy(which).then(|| copies::read_checked(b, &[dir.path()], which.file_name()));
+            has_copy(which).then(|| copies::read_checked(fs, &[dir.path()], which.file_name()));
         if let Some(Ok(Some(CheckedContent { content, is_from_copy: true }))) = checked {
             return Ok(CheckpointRows {
                 offsets: dir.parse_checkpoint(which, &content)?,
                 is_written: false,
             });
         }
-        match dir.read_checkpoint(b, which) {
+        match dir.read_checkpoint(fs, which) {
             Ok(offsets) => Ok(CheckpointRows { offsets, is_written: true }),
             Err(
                 error @ (DataDirError::Text { .. } | DataDirError::Io { errno: Errno::EIO, .. }),
@@ -55,15 +55,15 @@ impl CheckpointRows {
 
     pub fn write_if_changed<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &DataDir,
         which: Checkpoint,
     ) -> DirResult {
         if !self.is_written {
-            dir.replace_checkpoint(b, which, &self.offsets)?;
+            dir.replace_checkpoint(fs, which, &self.offsets)?;
             if has_copy(which) {
                 let text = render_checkpoint(&self.offsets);
-                copies::write_all(b, &[dir.path()], which.file_name(), text.as_bytes());
+                copies::write_all(fs, &[dir.path()], which.file_name(), text.as_bytes());
             }
             self.is_written = true;
         }

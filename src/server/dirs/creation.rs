@@ -47,25 +47,25 @@ impl DataDirs {
     /// Durably creates these partitions, or completes their creation.
     pub(crate) fn create_all<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         partitions: &[NewPartition<'_>],
         syncs: CreationSyncs,
     ) -> Result<(), DirFailure> {
         if syncs != CreationSyncs::Separate && partitions.len() >= SYNCFS_PARTITIONS_MIN {
             let mut witnesses = Vec::new();
-            let created = self.open_witnesses(b, partitions, &mut witnesses).and_then(|()| {
-                self.create_together(b, partitions, &witnesses, syncs == CreationSyncs::Shared)
+            let created = self.open_witnesses(fs, partitions, &mut witnesses).and_then(|()| {
+                self.create_together(fs, partitions, &witnesses, syncs == CreationSyncs::Shared)
             });
             for witness in witnesses {
                 // It was only opened for reading.
-                let _ = b.close(witness);
+                let _ = fs.close(witness);
             }
             if created? {
                 return Ok(());
             }
         }
         partitions.iter().try_for_each(|&NewPartition { topic, topic_id, index, at }| {
-            self.create(b, at, (topic, index), topic_id).map_err(|error| (at, error))
+            self.create(fs, at, (topic, index), topic_id).map_err(|error| (at, error))
         })
     }
 
@@ -73,15 +73,15 @@ impl DataDirs {
     /// write-back errors that occur after its descriptor was opened.
     fn open_witnesses<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         partitions: &[NewPartition<'_>],
         witnesses: &mut Vec<FileId>,
     ) -> Result<(), DirFailure> {
         for at in (0..self.dirs.len()).filter(|at| partitions.iter().any(|one| one.at == *at)) {
             let opened = self.writable(at).and_then(|dir| {
-                dir.write_changed(b)?;
+                dir.write_changed(fs)?;
                 let path = dir.path().join(META);
-                b.open(&path, OpenHow::default()).map_err(io("opening", &path))
+                fs.open(&path, OpenHow::default()).map_err(io("opening", &path))
             });
             witnesses.push(opened.map_err(|error| (at, error))?);
         }
@@ -92,7 +92,7 @@ impl DataDirs {
     /// can cause.
     fn create_together<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         partitions: &[NewPartition<'_>],
         witnesses: &[FileId],
         is_unordered: bool,
@@ -100,39 +100,39 @@ impl DataDirs {
         let mut dirs = Vec::new();
         for &NewPartition { topic, topic_id, index, at } in partitions {
             let dir = self.writable(at).map_err(|error| (at, error))?.log_dir(topic, index);
-            let staged = b.with_deferred_syncs(|b| {
-                stage_identity(b, &dir, topic_id, 0)?;
-                if is_unordered { commit_identity(b, &dir) } else { Ok(()) }
+            let staged = fs.with_deferred_syncs(|fs| {
+                stage_identity(fs, &dir, topic_id, 0)?;
+                if is_unordered { commit_identity(fs, &dir) } else { Ok(()) }
             });
             // A failed creation may leave files, which the caller must be able to delete.
             if !matches!(staged, Err(CreateError::Exists { .. })) {
                 self.record_placement(topic, index, at);
             }
             staged.map_err(|error| (at, error.into()))?;
-            if b.io.is_mount_point(&dir) {
+            if fs.io.is_mount_point(&dir) {
                 return Ok(false);
             }
             dirs.push((at, dir));
         }
-        let each = |b: &mut BlockingFs<'_, I>, step: Step<I>| {
+        let each = |fs: &mut BlockingFs<'_, I>, step: Step<I>| {
             let failure = |at, error| (at, DataDirError::from(error));
-            dirs.iter().try_for_each(|(at, dir)| step(b, dir).map_err(|error| failure(*at, error)))
+            dirs.iter().try_for_each(|(at, dir)| step(fs, dir).map_err(|error| failure(*at, error)))
         };
-        if !sync_all(b, witnesses) {
+        if !sync_all(fs, witnesses) {
             return Ok(false);
         }
         if !is_unordered {
-            each(b, commit_identity)?;
+            each(fs, commit_identity)?;
         }
-        b.with_deferred_syncs(|b| each(b, create_files))?;
-        Ok(sync_all(b, witnesses))
+        fs.with_deferred_syncs(|fs| each(fs, create_files))?;
+        Ok(sync_all(fs, witnesses))
     }
 }
 
 type Step<I> = fn(&mut BlockingFs<'_, I>, &Path) -> Result<(), CreateError>;
 
-fn sync_all<I: Io>(b: &mut BlockingFs<'_, I>, witnesses: &[FileId]) -> bool {
-    let synced = witnesses.iter().try_for_each(|witness| b.sync_fs(*witness));
+fn sync_all<I: Io>(fs: &mut BlockingFs<'_, I>, witnesses: &[FileId]) -> bool {
+    let synced = witnesses.iter().try_for_each(|witness| fs.sync_fs(*witness));
     synced
         .inspect_err(|errno| tracing::warn!("syncfs: {errno}; syncing each new log separately"))
         .is_ok()

@@ -102,28 +102,28 @@ pub struct LoadedDir {
 
 impl LoadedDir {
     /// Reads a locked directory without modifying it.
-    pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
+    pub fn read<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, id: Uuid) -> DirResult<LoadedDir> {
         let dir = DataDir::new(path);
         let mut rows: [CheckpointRows; 4] = Default::default();
-        let was_clean = dir.has_clean_marker(b);
+        let was_clean = dir.has_clean_marker(fs);
         for (rows, which) in rows.iter_mut().zip(Checkpoint::ALL) {
-            *rows = CheckpointRows::read(b, &dir, which, was_clean)?;
+            *rows = CheckpointRows::read(fs, &dir, which, was_clean)?;
         }
         let (partitions, leftovers, arrivals) = Default::default();
         let mut loaded = LoadedDir { dir, id, was_clean, partitions, leftovers, arrivals, rows };
-        loaded.find(b)?;
+        loaded.find(fs)?;
         Ok(loaded)
     }
 
     /// Scans for live and deleted partitions. A broker's `-future` and `-stray` directories are
     /// ignored.
-    fn find<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
-        let (logs, mut others) = self.dir.scan_all(b)?;
+    fn find<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
+        let (logs, mut others) = self.dir.scan_all(fs)?;
         let ignore =
             |path: &Path, why| tracing::warn!("{} is kept and not served: {why}", path.display());
         for PartitionPath { topic, partition, path, state } in logs {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            if is_of_system(&name) && !holds_log(b, &path) {
+            if is_of_system(&name) && !holds_log(fs, &path) {
                 continue;
             }
             match state {
@@ -137,13 +137,13 @@ impl LoadedDir {
                     tracing::warn!("{} is not served: its topic name is illegal", path.display());
                 }
                 DirState::Current => {
-                    let topic_id = read_topic_id(b, &path.join(METADATA_NAME));
-                    let is_unfinished = topic_id == Ok(None) && !has_log(b, &path)?;
+                    let topic_id = read_topic_id(fs, &path.join(METADATA_NAME));
+                    let is_unfinished = topic_id == Ok(None) && !has_log(fs, &path)?;
                     // Unfinished partitions get removed, but a user's directory such as
                     // `photos-2024` also looks like one. Only a directory with nothing but our own
                     // initial files qualifies.
-                    let is_begun = |b| is_incomplete_dir(b, &path).map_err(io("listing", &path));
-                    if is_unfinished && !is_begun(b)? {
+                    let is_begun = |fs| is_incomplete_dir(fs, &path).map_err(io("listing", &path));
+                    if is_unfinished && !is_begun(fs)? {
                         others.push(path);
                         continue;
                     }
@@ -199,7 +199,7 @@ impl LoadedDir {
     /// that finds the marker skips recovery.
     pub fn prepare<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         deleted: &HashSet<Uuid>,
     ) -> DirResult {
         let is_removable = |found: &FoundPartition| found.is_removable(deleted);
@@ -207,24 +207,24 @@ impl LoadedDir {
             std::mem::take(&mut self.partitions).into_iter().partition(is_removable);
         self.partitions = stay;
         for found in &gone {
-            let aside = self.mark_deleted(b, &found.topic, found.index)?;
+            let aside = self.mark_deleted(fs, &found.topic, found.index)?;
             self.leftovers.extend(aside);
         }
         if !gone.is_empty() {
-            self.dir.sync(b)?;
+            self.dir.sync(fs)?;
         }
         // A full disk must not abort startup: existing records can still be read.
-        let made = self.dir.make_checkpoints(b).and_then(|()| self.write_changed(b));
+        let made = self.dir.make_checkpoints(fs).and_then(|()| self.write_changed(fs));
         self.ignore_enospc(made)?;
         for which in Checkpoint::ALL.into_iter().filter(|which| has_copy(*which)) {
             // A broker or an older version has left no copy. An error shows at the next write.
             if !self.rows(which).is_empty()
-                || b.stat(&copies::path_of(self.path(), which.file_name())).is_ok()
+                || fs.stat(&copies::path_of(self.path(), which.file_name())).is_ok()
             {
-                let _ = copies::refresh(b, &[self.path()], which.file_name());
+                let _ = copies::refresh(fs, &[self.path()], which.file_name());
             }
         }
-        self.was_clean &= self.dir.take_clean_marker(b)?;
+        self.was_clean &= self.dir.take_clean_marker(fs)?;
         Ok(())
     }
 
@@ -280,7 +280,7 @@ impl LoadedDir {
     /// Durably gives a copy its final name as a partition of `topic`, or else discards it.
     pub(super) fn end_arrival<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         Arrival { topic_id, index, path }: Arrival,
         topic: Option<&str>,
     ) -> DirResult {
@@ -291,16 +291,16 @@ impl LoadedDir {
                 let old = self.log_dir(topic, index);
                 let name =
                     marked_dir_name(topic, index as i32, random_id().as_u128(), DirState::Stray);
-                b.rename(&old, &self.path().join(name)).map_err(io("renaming", &old))?;
+                fs.rename(&old, &self.path().join(name)).map_err(io("renaming", &old))?;
                 self.partitions.remove(at);
             }
-            b.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;
+            fs.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;
             let (topic, topic_id) = (topic.to_owned(), Ok(Some(topic_id)));
             self.partitions.push(FoundPartition { topic, index, topic_id, is_unfinished: false });
         } else {
-            self.leftovers.push(self.dir.set_aside(b, "unmoved", index as i32, &path)?);
+            self.leftovers.push(self.dir.set_aside(fs, "unmoved", index as i32, &path)?);
         }
-        self.dir.sync(b)
+        self.dir.sync(fs)
     }
 
     /// Returns true if the last shutdown was clean.
@@ -333,7 +333,7 @@ impl LoadedDir {
     /// mistakes a replayed record for a torn tail.
     pub(super) fn record_replayed<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> DirResult {
         for (topic, index, end) in ends {
@@ -343,59 +343,59 @@ impl LoadedDir {
             let rows = &mut self.rows[Checkpoint::RecoveryPoint as usize];
             last.into_iter().for_each(|last| rows.set(key(topic, *index), last));
         }
-        let written = self.write_changed(b);
+        let written = self.write_changed(fs);
         self.ignore_enospc(written)
     }
 
     /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
         id: Uuid,
     ) -> DirResult {
         // CheckpointRows of a deleted topic with the same name must leave the disk first, or the
         // next startup would apply them to the new partition.
-        self.write_changed(b)?;
-        Ok(crate::log::create(b, &self.log_dir(topic, index), id, 0)?)
+        self.write_changed(fs)?;
+        Ok(crate::log::create(fs, &self.log_dir(topic, index), id, 0)?)
     }
 
     /// Makes a partition's directory and the names of its files durable.
     pub fn sync_partition<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
     ) -> DirResult {
         let dir = self.log_dir(topic, index);
-        b.sync_dir(&dir).map_err(io("syncing", &dir))?;
-        self.dir.sync(b)
+        fs.sync_dir(&dir).map_err(io("syncing", &dir))?;
+        self.dir.sync(fs)
     }
 
     /// Writes `partition.metadata` for a partition that lacks it, as a broker does.
     pub fn write_topic_id<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
         id: Uuid,
     ) -> DirResult {
         let path = self.log_dir(topic, index).join(METADATA_NAME);
         let text = render_partition_metadata(id);
-        self.ignore_enospc(b.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
+        self.ignore_enospc(fs.replace_file(&path, text.as_bytes()).map_err(io("writing", &path)))
     }
 
     /// Renames a partition's directory to `*-delete`, without a sync, and drops its checkpoint
     /// rows. Returns the new path, or `None` if the directory does not exist.
     fn mark_deleted<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic: &str,
         index: u32,
     ) -> DirResult<Option<PathBuf>> {
         let from = self.log_dir(topic, index);
-        let aside = match self.dir.set_aside(b, topic, index as i32, &from) {
+        let aside = match self.dir.set_aside(fs, topic, index as i32, &from) {
             Ok(to) => Some(to),
             Err(DataDirError::Io { errno: Errno::ENOENT, .. }) => None,
             Err(error) => return Err(error),
@@ -409,15 +409,15 @@ impl LoadedDir {
     /// new topic of the same name finds no stale rows. Returns the paths to remove.
     pub fn delete<'t, I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         partitions: &[(&'t str, u32)],
     ) -> DirResult<Vec<(&'t str, PathBuf)>> {
         let mut gone = Vec::new();
         for &(topic, index) in partitions {
-            gone.extend(self.mark_deleted(b, topic, index)?.map(|path| (topic, path)));
+            gone.extend(self.mark_deleted(fs, topic, index)?.map(|path| (topic, path)));
         }
-        self.dir.sync(b)?;
-        let written = self.write_changed(b);
+        self.dir.sync(fs)?;
+        let written = self.write_changed(fs);
         self.ignore_enospc(written)?;
         Ok(gone)
     }
@@ -425,7 +425,7 @@ impl LoadedDir {
     /// Updates the rows of these partitions and rewrites the checkpoint files that changed.
     pub fn write_checkpoints<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         points: &[CheckpointRow],
     ) -> DirResult {
         let [recovery_points, log_starts, high_watermarks, _] = &mut self.rows;
@@ -439,38 +439,38 @@ impl LoadedDir {
             }
             high_watermarks.set(key, point.high_watermark);
         }
-        self.write_changed(b)
+        self.write_changed(fs)
     }
 
-    pub(super) fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    pub(super) fn write_changed<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         let mut all = self.rows.iter_mut().zip(Checkpoint::ALL);
-        all.try_for_each(|(rows, which)| rows.write_if_changed(b, &self.dir, which))
+        all.try_for_each(|(rows, which)| rows.write_if_changed(fs, &self.dir, which))
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.
-    pub fn test_write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    pub fn test_write<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         self.rows[Checkpoint::RecoveryPoint as usize].is_written = false;
-        let written = self.write_changed(b);
+        let written = self.write_changed(fs);
         self.ignore_enospc(written)
     }
 
     /// Updates log start offsets and rewrites their checkpoint file.
     pub fn write_log_starts<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         starts: &[LogStart],
     ) -> DirResult {
         let rows = &mut self.rows[Checkpoint::LogStart as usize];
         for start in starts {
             rows.set(key(&start.topic, start.index), start.offset);
         }
-        rows.write_if_changed(b, &self.dir, Checkpoint::LogStart)
+        rows.write_if_changed(fs, &self.dir, Checkpoint::LogStart)
     }
 
     /// Writes the clean-shutdown marker. This must be the last write: the next startup skips
     /// recovery.
-    pub fn write_clean_marker<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> DirResult {
-        self.dir.write_clean_marker(b)
+    pub fn write_clean_marker<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> DirResult {
+        self.dir.write_clean_marker(fs)
     }
 }
 
@@ -479,31 +479,31 @@ fn key(topic: &str, index: u32) -> (String, i32) {
 }
 
 /// Creates a directory and its missing parents, and syncs each new directory entry.
-pub(super) fn create_dir_all<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
+pub(super) fn create_dir_all<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
     let parent = match path.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
         None => Path::new("/"),
     };
-    match b.stat(path) {
+    match fs.stat(path) {
         Ok(stat) if stat.is_dir => {
             // An earlier startup may have been killed before this sync. If the parent cannot be
             // opened, ringlog did not create the directory.
-            let _ = b.sync_dir(parent);
+            let _ = fs.sync_dir(parent);
             return Ok(());
         }
         Ok(_) => return Err(io("using", path)(Errno::ENOTDIR)),
         Err(Errno::ENOENT) => {}
         Err(errno) => return Err(io("inspecting", path)(errno)),
     }
-    create_dir_all(b, parent)?;
-    b.create_dir(path).map_err(io("creating", path))?;
-    b.sync_dir(parent).map_err(io("syncing", parent))
+    create_dir_all(fs, parent)?;
+    fs.create_dir(path).map_err(io("creating", path))?;
+    fs.sync_dir(parent).map_err(io("syncing", parent))
 }
 
 /// Returns the directory id, after writing `meta.properties` if that is missing or incomplete.
 pub(super) fn ensure_meta<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     found: Option<&MetaProperties>,
     cluster_id: &str,
@@ -521,16 +521,16 @@ pub(super) fn ensure_meta<I: Io>(
         cluster_id: Some(cluster_id.to_string()),
         directory_id: Some(id),
     };
-    DataDir::new(path).write_meta(b, &meta, "written by ringlog")?;
-    let _best_effort = copies::refresh(b, &[path], META);
+    DataDir::new(path).write_meta(fs, &meta, "written by ringlog")?;
+    let _best_effort = copies::refresh(fs, &[path], META);
     Ok(id)
 }
 
-fn read_topic_id<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
+fn read_topic_id<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> Result<Option<Uuid>, String> {
     let invalid = |why: &dyn std::fmt::Display| {
         format!("{}: {why}; restore a valid copy, or remove it", path.display())
     };
-    match b.read_file(path, FILE_BYTES_MAX) {
+    match fs.read_file(path, FILE_BYTES_MAX) {
         Ok(None) => Ok(None),
         // A power cut during creation left the file without its contents.
         Ok(Some(bytes)) if bytes.iter().all(|byte| *byte == 0) => Ok(None),
@@ -539,8 +539,8 @@ fn read_topic_id<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<Option
     }
 }
 
-fn has_log<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> DirResult<bool> {
+fn has_log<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> DirResult<bool> {
     let is_log = |name: &str| SegmentFile::parse(name).is_some_and(|f| f.kind == FileKind::Log);
-    let entries = b.list(dir).map_err(io("listing", dir))?;
+    let entries = fs.list(dir).map_err(io("listing", dir))?;
     Ok(entries.iter().any(|entry| is_log(&entry.name)))
 }

@@ -216,13 +216,13 @@ impl DataDirs {
     /// Durably creates a partition's directory and files.
     pub fn create<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         at: usize,
         partition: PartitionName<'_>,
         id: Uuid,
     ) -> DirResult {
         let (topic, index) = partition;
-        let created = self.writable(at)?.create(b, topic, index, id);
+        let created = self.writable(at)?.create(fs, topic, index, id);
         // A failed creation may leave files, which the caller must be able to delete.
         if !matches!(created, Err(DataDirError::Exists { .. })) {
             self.record_placement(topic, index, at);
@@ -234,7 +234,7 @@ impl DataDirs {
     /// `syncfs` instead of an `fsync` per file.
     pub fn create_topic<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topic_and_dirs: (&str, &[usize]),
         id: Uuid,
         together: bool,
@@ -242,7 +242,7 @@ impl DataDirs {
         let (topic, places) = topic_and_dirs;
         let new = |(index, &at)| NewPartition { topic, topic_id: id, index, at };
         let syncs = if together { CreationSyncs::Shared } else { CreationSyncs::Separate };
-        self.create_all(b, &Vec::from_iter((0..).zip(places).map(new)), syncs)
+        self.create_all(fs, &Vec::from_iter((0..).zip(places).map(new)), syncs)
     }
 
     fn writable(&mut self, at: usize) -> DirResult<&mut LoadedDir> {
@@ -259,7 +259,7 @@ impl DataDirs {
     /// Returns the new paths, each with its topic, and the errors.
     pub(super) fn delete<'t, I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         topics: &[&'t str],
     ) -> (Vec<(&'t str, PathBuf)>, Vec<DirFailure>) {
         let mut by_dir = vec![Vec::new(); self.dirs.len()];
@@ -277,7 +277,7 @@ impl DataDirs {
             if !loaded.retain_rows(|name, _| !names.contains(name)) && partitions.is_empty() {
                 continue;
             }
-            match loaded.delete(b, &partitions) {
+            match loaded.delete(fs, &partitions) {
                 Ok(mut paths) => gone.append(&mut paths),
                 Err(error) => failed.push((at, error)),
             }
@@ -288,44 +288,44 @@ impl DataDirs {
     /// Writes `partition.metadata` for a partition that lacks it.
     pub fn write_topic_id<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         at: usize,
         partition: PartitionName<'_>,
         id: Uuid,
     ) -> DirResult {
-        self.loaded(at).map_or(Ok(()), |dir| dir.write_topic_id(b, partition.0, partition.1, id))
+        self.loaded(at).map_or(Ok(()), |dir| dir.write_topic_id(fs, partition.0, partition.1, id))
     }
 
     /// Writes the checkpoint files of every online directory.
     pub fn write_checkpoints<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         points: Vec<CheckpointRow>,
     ) -> Vec<DirFailure> {
         let by_dir = self.by_dir(&points, |row| (&row.topic, row.index));
-        self.each_online(|at, loaded| loaded.write_checkpoints(b, &by_dir[at]))
+        self.each_online(|at, loaded| loaded.write_checkpoints(fs, &by_dir[at]))
     }
 
     /// Checkpoints the log start offsets of these partitions.
     pub fn write_log_starts<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         starts: &[LogStart],
     ) -> Vec<DirFailure> {
         let by_dir = self.by_dir(starts, |row| (&row.topic, row.index));
         self.each_online(|at, loaded| {
-            if by_dir[at].is_empty() { Ok(()) } else { loaded.write_log_starts(b, &by_dir[at]) }
+            if by_dir[at].is_empty() { Ok(()) } else { loaded.write_log_starts(fs, &by_dir[at]) }
         })
     }
 
     /// Records the end offsets of a journal replay.
     fn record_replayed<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         ends: &[(String, u32, Offset)],
     ) -> DirResult {
         let by_dir = self.by_dir(ends, |(topic, index, _)| (topic, *index));
-        let failed = self.each_online(|at, loaded| loaded.record_replayed(b, &by_dir[at]));
+        let failed = self.each_online(|at, loaded| loaded.record_replayed(fs, &by_dir[at]));
         failed.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
     }
 
@@ -337,20 +337,20 @@ impl DataDirs {
     }
 
     /// Rewrites the checkpoint files whose rows have changed.
-    pub(super) fn write_changed<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Vec<DirFailure> {
-        self.each_online(|_, loaded| loaded.write_changed(b))
+    pub(super) fn write_changed<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Vec<DirFailure> {
+        self.each_online(|_, loaded| loaded.write_changed(fs))
     }
 
     /// Writes the clean-shutdown marker of each directory that `is_clean` and has no journal files
     /// left. This must be the last write of a shutdown.
     pub fn write_clean_markers<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         is_clean: impl Fn(usize) -> bool,
     ) -> Vec<DirFailure> {
         self.each_online(|at, loaded| {
-            let has_no_journal = journal_replay::remove_if_empty(b, loaded.path())?;
-            if has_no_journal && is_clean(at) { loaded.write_clean_marker(b) } else { Ok(()) }
+            let has_no_journal = journal_replay::remove_if_empty(fs, loaded.path())?;
+            if has_no_journal && is_clean(at) { loaded.write_clean_marker(fs) } else { Ok(()) }
         })
     }
 
@@ -380,8 +380,8 @@ impl DataDirs {
     }
 
     /// Tests that a directory is still writable.
-    pub fn test_write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, at: usize) -> DirResult {
-        self.dirs[at].online_mut().map_or(Ok(()), |dir| dir.test_write(b))
+    pub fn test_write<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, at: usize) -> DirResult {
+        self.dirs[at].online_mut().map_or(Ok(()), |dir| dir.test_write(fs))
     }
 
     /// Takes a directory offline until the next restart.
@@ -410,9 +410,9 @@ impl DataDirs {
         self.last_failure.as_deref().filter(|_| self.all_failed())
     }
 
-    pub(super) fn refill_reserves<I: Io>(&self, b: &mut BlockingFs<'_, I>) {
+    pub(super) fn refill_reserves<I: Io>(&self, fs: &mut BlockingFs<'_, I>) {
         for dir in (0..self.dirs.len()).filter_map(|at| self.online(at)) {
-            if let Err(errno) = reserve::refill(b, dir.path()) {
+            if let Err(errno) = reserve::refill(fs, dir.path()) {
                 tracing::debug!("{}: cannot reserve space: {errno}", dir.path().display());
             }
         }

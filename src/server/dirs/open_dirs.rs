@@ -61,13 +61,13 @@ struct Candidate {
 impl DataDirs {
     /// Locks and opens the configured data directories.
     pub fn open_locked<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         config: &ServerConfig,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let without =
             if config.allow_unlocked { WithoutLocks::Proceed } else { WithoutLocks::Refuse };
         let mut lock = |dir: &Path| DirLock::acquire(dir, without).map(Some);
-        DataDirs::open(b, &config.data_dirs, &mut lock)
+        DataDirs::open(fs, &config.data_dirs, &mut lock)
     }
 
     /// The files that each shard's ring must hold: see [`DirLock`].
@@ -78,56 +78,56 @@ impl DataDirs {
     /// Locks and reads the directories, and initializes new ones. Removes the clean-shutdown
     /// markers, so that a crash from now on leads to recovery.
     pub fn open<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         paths: &[PathBuf],
         lock: Locker<'_>,
     ) -> Result<(DataDirs, TopicFile), ControlError> {
         let (first, others) = paths.split_first().expect("the settings have a directory");
-        let candidate = lock_and_read_meta(b, first, DirRole::First, lock)?;
+        let candidate = lock_and_read_meta(fs, first, DirRole::First, lock)?;
         if let MetaState::Failed(why) = &candidate.meta_state {
             let advice =
                 if others.is_empty() { String::new() } else { format!(". {}", if_lost(first)) };
             let why = format!("{why} (this directory holds the topic file){advice}");
             return Err(path_error(first, why));
         }
-        let read = topic_list::read(b, &Vec::from_iter(paths.iter().map(PathBuf::as_path)))?;
+        let read = topic_list::read(fs, &Vec::from_iter(paths.iter().map(PathBuf::as_path)))?;
         let mut file = read.clone().unwrap_or_default();
         let mut found = vec![candidate];
         for path in others {
             let is_remembered = file.directory_at(path).is_some();
             let role = if is_remembered { DirRole::Remembered } else { DirRole::Added };
-            found.push(lock_and_read_meta(b, path, role, lock)?);
+            found.push(lock_and_read_meta(fs, path, role, lock)?);
         }
-        check_order(b, &found, read.is_none())?;
+        check_order(fs, &found, read.is_none())?;
         let (cluster_id, node_id) = identity(&found)?;
         let mut ids = found.iter().map(|one| match &one.meta_state {
             MetaState::Known(meta) => Some((one.path.as_path(), meta.directory_id?)),
             _ => None,
         });
         if let Some(first) = ids.next().flatten() {
-            topic_list::check_not_replaced(b, first, &file, &Vec::from_iter(ids.flatten()))?;
+            topic_list::check_not_replaced(fs, first, &file, &Vec::from_iter(ids.flatten()))?;
         }
         if read.is_none()
-            && let Some(promoted) = promote_copy(b, &found)?
+            && let Some(promoted) = promote_copy(fs, &found)?
         {
             file = promoted;
         }
         let (dirs, placement, moves, last_failure) = Default::default();
         let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, moves, last_failure };
         for candidate in found {
-            let dir = data_dirs.read(b, candidate, &mut file)?;
+            let dir = data_dirs.read(fs, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
         }
         let deleted = file.deleted.iter().filter_map(|one| parse_uuid(&one.id)).collect();
         let mut online = Vec::from_iter(data_dirs.dirs.iter_mut().filter_map(Dir::online_mut));
-        arrivals::settle(b, &mut online, &file).map_err(|error| path_error(first, error))?;
+        arrivals::settle(fs, &mut online, &file).map_err(|error| path_error(first, error))?;
         data_dirs.index_partitions(&deleted)?;
         data_dirs.follow_moves(&mut file);
         data_dirs.drop_stale_rows(&file);
-        data_dirs.prepare(b, &deleted)?;
+        data_dirs.prepare(fs, &deleted)?;
         for name in [ACCESS_FILE, OWNER_FILE] {
             // Whoever needs the file reports an error in it.
-            let _ = copies::refresh(b, &data_dirs.online_paths(), name);
+            let _ = copies::refresh(fs, &data_dirs.online_paths(), name);
         }
         Ok((data_dirs, file))
     }
@@ -135,15 +135,15 @@ impl DataDirs {
     /// Loads a directory and registers it in the topic file.
     fn read<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         candidate: Candidate,
         file: &mut TopicFile,
     ) -> OpenResult<Dir> {
         let Candidate { path, lock, meta_state } = candidate;
         let read = match meta_state {
             MetaState::Failed(why) => Err(why),
-            MetaState::New => self.load(b, &path, None)?,
-            MetaState::Known(meta) => self.load(b, &path, Some(&meta))?,
+            MetaState::New => self.load(fs, &path, None)?,
+            MetaState::Known(meta) => self.load(fs, &path, Some(&meta))?,
         };
         let mut dir =
             Dir { path, number: None, loaded: None, failed: None, partition_count: 0, lock };
@@ -165,12 +165,12 @@ impl DataDirs {
     /// The inner error takes this directory offline; the outer error aborts startup.
     fn load<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         path: &Path,
         meta: Option<&MetaProperties>,
     ) -> OpenResult<Result<LoadedDir, String>> {
-        let id = loaded_dir::ensure_meta(b, path, meta, &self.cluster_id, self.node_id);
-        match id.and_then(|id| LoadedDir::read(b, path, id)) {
+        let id = loaded_dir::ensure_meta(fs, path, meta, &self.cluster_id, self.node_id);
+        match id.and_then(|id| LoadedDir::read(fs, path, id)) {
             Ok(loaded) => Ok(Ok(loaded)),
             Err(error)
                 if !self.dirs.is_empty() && (error.is_storage_failure() || error.is_no_space()) =>
@@ -211,10 +211,14 @@ impl DataDirs {
         Ok(())
     }
 
-    fn prepare<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, deleted: &HashSet<Uuid>) -> OpenResult {
+    fn prepare<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        deleted: &HashSet<Uuid>,
+    ) -> OpenResult {
         for at in 0..self.dirs.len() {
             let Some(loaded) = self.dirs[at].online_mut() else { continue };
-            match loaded.prepare(b, deleted) {
+            match loaded.prepare(fs, deleted) {
                 Ok(()) => {}
                 Err(error) if at > 0 && !error.is_of_process() => self.fail(at, error.to_string()),
                 Err(error) => return Err(path_error(&self.dirs[at].path, error)),
@@ -227,7 +231,7 @@ impl DataDirs {
 /// Locks a directory and reads its `meta.properties`. If a remembered directory is missing or
 /// empty, its file system is probably not mounted, so nothing is created there.
 fn lock_and_read_meta<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     role: DirRole,
     lock: Locker<'_>,
@@ -236,11 +240,11 @@ fn lock_and_read_meta<I: Io>(
     let candidate = |lock, meta_state| Ok(Candidate { path: path.to_path_buf(), lock, meta_state });
     let failed = |why: String| candidate(None, MetaState::Failed(why));
     if remembered {
-        if let Err(errno) = b.stat(path) {
+        if let Err(errno) = fs.stat(path) {
             abort_on_resource_error(path, errno)?;
             return failed(format!("{errno}; {}", not_mounted(path)));
         }
-    } else if let Err(error) = loaded_dir::create_dir_all(b, path) {
+    } else if let Err(error) = loaded_dir::create_dir_all(fs, path) {
         error.errno().map_or(Ok(()), |errno| abort_on_resource_error(path, errno))?;
         return failed(error.to_string());
     }
@@ -252,7 +256,7 @@ fn lock_and_read_meta<I: Io>(
         }
         Err(error) => return Err(path_error(path, error)),
     };
-    if b.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
+    if fs.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
         // A standby that has done without this directory must still start after its takeover.
         if role == DirRole::Added {
             let why = "it holds a part of an unfinished restore or replica: empty it, and restart";
@@ -262,8 +266,8 @@ fn lock_and_read_meta<I: Io>(
         return Err(path_error(path, why));
     }
     // The next read reports any other error.
-    copies::refresh(b, &[path], META).or_else(|errno| abort_on_resource_error(path, errno))?;
-    let meta_state = match DataDir::new(path).read_meta(b) {
+    copies::refresh(fs, &[path], META).or_else(|errno| abort_on_resource_error(path, errno))?;
+    let meta_state = match DataDir::new(path).read_meta(fs) {
         Ok(Some(meta)) => MetaState::Known(meta),
         Ok(None) if remembered => {
             MetaState::Failed(format!("its meta.properties is missing; {}", not_mounted(path)))
@@ -298,15 +302,15 @@ fn if_lost(path: &Path) -> String {
 /// Lets the first directory take over from one that is gone, if only copies of the topic file are
 /// left. A file that an operator has removed from its own directory stays removed.
 fn promote_copy<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     found: &[Candidate],
 ) -> OpenResult<Option<TopicFile>> {
     let known = found.iter().filter(|one| matches!(one.meta_state, MetaState::Known(_)));
     let known = Vec::from_iter(known.map(|one| one.path.as_path()));
-    if known.first() != Some(&found[0].path.as_path()) || topic_list::was_first(b, known[0]) {
+    if known.first() != Some(&found[0].path.as_path()) || topic_list::was_first(fs, known[0]) {
         return Ok(None);
     }
-    let Some((source, mut file)) = topic_list::newest_copy(b, &known) else { return Ok(None) };
+    let Some((source, mut file)) = topic_list::newest_copy(fs, &known) else { return Ok(None) };
     tracing::warn!(
         "{} is now the first data directory, and gets the topics, users and ACLs from the copies \
          in {}. The partitions of a directory that is gone stay offline until `ringlog dirs \
@@ -314,13 +318,13 @@ fn promote_copy<I: Io>(
         known[0].display(),
         source.display()
     );
-    topic_list::promote(b, source, &known, &mut file).map(|()| Some(file))
+    topic_list::promote(fs, source, &known, &mut file).map(|()| Some(file))
 }
 
 /// Checks the order of the directories: only the first may hold the topic file, and the first must
 /// not be new if another is in use.
 fn check_order<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     found: &[Candidate],
     has_none: bool,
 ) -> OpenResult {
@@ -337,11 +341,11 @@ fn check_order<I: Io>(
             );
             return Err(path_error(&first.path, why));
         }
-        if b.stat(&topics).is_ok() {
+        if fs.stat(&topics).is_ok() {
             let why = if has_none {
                 format!("list {} first: it holds the topic file", path.display())
             } else {
-                two_lists(b, &first.path, path)
+                two_lists(fs, &first.path, path)
             };
             return Err(path_error(&topics, why));
         }
@@ -350,9 +354,9 @@ fn check_order<I: Io>(
 }
 
 /// Says what to do if two directories have a topic file, as after a start without the first one.
-fn two_lists<I: Io>(b: &mut BlockingFs<'_, I>, first: &Path, other: &Path) -> String {
+fn two_lists<I: Io>(fs: &mut BlockingFs<'_, I>, first: &Path, other: &Path) -> String {
     let mut modified =
-        |dir: &Path| b.stat(&dir.join(topic_file::FILE_NAME)).ok().map(|it| it.modified_ms);
+        |dir: &Path| fs.stat(&dir.join(topic_file::FILE_NAME)).ok().map(|it| it.modified_ms);
     let (older, newer) =
         if modified(first) < modified(other) { (first, other) } else { (other, first) };
     format!(

@@ -62,9 +62,9 @@ impl Removals {
     }
 
     /// Removes one file or empty directory, if something is due.
-    pub fn step<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) {
+    pub fn step<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) {
         if self.steps.is_empty()
-            && self.due() <= b.io.now()
+            && self.due() <= fs.io.now()
             && let Some(Reverse((_, path))) = self.waiting.pop()
         {
             if !self.is_quiet {
@@ -74,9 +74,9 @@ impl Removals {
         }
         let Some(step) = self.steps.pop() else { return };
         let (path, done) = match &step {
-            Step::List(path) => (path, self.list(b, path)),
-            Step::Unlink(path) => (path, b.unlink(path)),
-            Step::RemoveDir(path) => (path, b.remove_dir(path)),
+            Step::List(path) => (path, self.list(fs, path)),
+            Step::Unlink(path) => (path, fs.unlink(path)),
+            Step::RemoveDir(path) => (path, fs.remove_dir(path)),
         };
         match done {
             Ok(()) | Err(Errno::ENOENT) => {}
@@ -87,8 +87,8 @@ impl Removals {
         }
     }
 
-    fn list<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
-        let entries = b.list(path)?;
+    fn list<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
+        let entries = fs.list(path)?;
         self.steps.push(Step::RemoveDir(path.to_path_buf()));
         self.steps.extend(entries.into_iter().map(|entry| {
             let path = path.join(&entry.name);

@@ -24,7 +24,7 @@ type ListResult<T> = Result<T, ControlError>;
 
 /// Reads the topic file in the first of `dirs`. The copies in all of them stand in for damage.
 pub(super) fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
 ) -> ListResult<Option<TopicFile>> {
     let (dir, path) = (dirs[0], dirs[0].join(FILE_NAME));
@@ -33,7 +33,7 @@ pub(super) fn read<I: Io>(
                       directories, without their settings";
         path_error(&path, format!("{why}; {remedy}"))
     };
-    let text = match copies::read_checked(b, dirs, FILE_NAME) {
+    let text = match copies::read_checked(fs, dirs, FILE_NAME) {
         Ok(Some(checked)) => checked.content,
         Ok(None) => return Ok(None),
         Err(Errno::EIO) => {
@@ -43,7 +43,7 @@ pub(super) fn read<I: Io>(
     };
     let mut file = TopicFile::parse(&text).map_err(unusable)?;
     let path = dir.join(change_log::FILE_NAME);
-    let changes = read_changes(b, dirs, &file, &text).map_err(|why| {
+    let changes = read_changes(fs, dirs, &file, &text).map_err(|why| {
         let remedy =
             format!("To start without those changes, remove the line change_log from {FILE_NAME}");
         path_error(
@@ -59,11 +59,11 @@ pub(super) fn read<I: Io>(
     // Startup completes these deletions and creations, so they must be durable first. After a
     // `kill -9` they may be in the page cache only.
     if !file.deleted.is_empty() || file.topics.iter().any(|topic| topic.making) {
-        if let Ok(log) = b.open(&path, OpenHow::default()) {
-            let flushed = b.fdatasync(log);
-            flushed.and(b.close(log)).map_err(|errno| path_error(&path, errno))?;
+        if let Ok(log) = fs.open(&path, OpenHow::default()) {
+            let flushed = fs.fdatasync(log);
+            flushed.and(fs.close(log)).map_err(|errno| path_error(&path, errno))?;
         }
-        b.sync_dir(dir).map_err(|errno| path_error(dir, errno))?;
+        fs.sync_dir(dir).map_err(|errno| path_error(dir, errno))?;
     }
     Ok(Some(file))
 }
@@ -71,7 +71,7 @@ pub(super) fn read<I: Io>(
 /// Reads the change log of the topic file `text`. A copy gets each change later, so it has more
 /// only if the log is damaged: a flipped bit in the last line looks like a torn write.
 fn read_changes<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
     file: &TopicFile,
     text: &[u8],
@@ -80,14 +80,15 @@ fn read_changes<I: Io>(
         return Ok(Vec::new());
     }
     let path = dirs[0].join(change_log::FILE_NAME);
-    let own = b.read_file(&path, FILE_BYTES_MAX).transpose().ok_or("it is missing")?;
+    let own = fs.read_file(&path, FILE_BYTES_MAX).transpose().ok_or("it is missing")?;
     let mut most = own.as_ref().ok().and_then(|bytes| change_log::count(file, bytes));
     // A copy that ends before the log's last valid line lacks acked changes.
     let len_min = own.as_ref().map_or(0, |bytes| valid_ends(bytes).flatten().last().unwrap_or(0));
     let mut best = own.map_err(|errno| format!("it is unreadable ({errno})"));
     for dir in dirs {
-        let is_current = FileCopy::read(b, dir, FILE_NAME).is_some_and(|copy| copy.content == text);
-        let Some(copy) = is_current.then(|| copied_changes(b, dir).ok()).flatten() else {
+        let is_current =
+            FileCopy::read(fs, dir, FILE_NAME).is_some_and(|copy| copy.content == text);
+        let Some(copy) = is_current.then(|| copied_changes(fs, dir).ok()).flatten() else {
             continue;
         };
         let count = change_log::count(file, &copy);
@@ -101,9 +102,9 @@ fn read_changes<I: Io>(
 
 /// Reads a copy of the change log up to its first invalid line. Not every line of it is flushed, so
 /// a crash may tear one before the last.
-fn copied_changes<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<u8>, Errno> {
+fn copied_changes<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<u8>, Errno> {
     let path = copies::path_of(dir, change_log::FILE_NAME);
-    let mut bytes = b.read_file(&path, FILE_BYTES_MAX)?.unwrap_or_default();
+    let mut bytes = fs.read_file(&path, FILE_BYTES_MAX)?.unwrap_or_default();
     bytes.truncate(valid_ends(&bytes).map_while(|end| end).last().unwrap_or(0));
     Ok(bytes)
 }
@@ -119,14 +120,14 @@ fn valid_ends(bytes: &[u8]) -> impl Iterator<Item = Option<usize>> {
 /// Fails if `file` is from a first directory that was given up, and has returned. Its settings are
 /// outdated, and could delete the records of the `others`, each of which comes with its id.
 pub(super) fn check_not_replaced<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     (first, first_id): (&Path, Uuid),
     file: &TopicFile,
     others: &[(&Path, Uuid)],
 ) -> ListResult<()> {
     let lists = |file: &TopicFile, id| file.directories.iter().any(|dir| dir.id == render_uuid(id));
     for (other, _) in others.iter().filter(|(_, id)| lists(file, *id)) {
-        if let Some((_, copy)) = newest_copy(b, &[other])
+        if let Some((_, copy)) = newest_copy(fs, &[other])
             && copy.generation > file.generation
             && !lists(&copy, first_id)
         {
@@ -143,14 +144,14 @@ pub(super) fn check_not_replaced<I: Io>(
 
 /// Returns the newest copy of the topic file in `dirs`, and its directory.
 pub(super) fn newest_copy<'d, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&'d Path],
 ) -> Option<(&'d Path, TopicFile)> {
     let read = |dir: &&'d Path| {
-        let copy = FileCopy::read(b, dir, FILE_NAME)?;
+        let copy = FileCopy::read(fs, dir, FILE_NAME)?;
         let mut file = TopicFile::parse(&copy.content).ok()?;
         let changes =
-            if file.change_log.is_some() { copied_changes(b, dir).ok()? } else { Vec::new() };
+            if file.change_log.is_some() { copied_changes(fs, dir).ok()? } else { Vec::new() };
         let count = change_log::count(&file, &changes)?;
         change_log::replay(&mut file, &changes).ok()?;
         Some(((file.generation, copy.modified_ms, count), *dir, file))
@@ -159,48 +160,48 @@ pub(super) fn newest_copy<'d, I: Io>(
 }
 
 /// Returns true if `dir` has had the topic file, and not just a copy.
-pub(super) fn was_first<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> bool {
-    FileCopy::read(b, dir, FILE_NAME).is_some_and(|copy| copy.is_beside_original)
+pub(super) fn was_first<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> bool {
+    FileCopy::read(fs, dir, FILE_NAME).is_some_and(|copy| copy.is_beside_original)
 }
 
 /// Makes the first of `dirs` the directory with the server's files, which `source` has or has
 /// copies of. The topic file commits that, so it is written last.
 pub(super) fn promote<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     source: &Path,
     dirs: &[&Path],
     file: &mut TopicFile,
 ) -> ListResult<()> {
-    let has_originals = was_first(b, source) || b.stat(&source.join(FILE_NAME)).is_ok();
+    let has_originals = was_first(fs, source) || fs.stat(&source.join(FILE_NAME)).is_ok();
     // The producer ids need no original: they continue from the highest copy and the time.
     for name in [ACCESS_FILE, OWNER_FILE] {
         let from = if has_originals { source } else { dirs[0] };
-        let original = copies::read_checked(b, &[&[from], dirs].concat(), name);
+        let original = copies::read_checked(fs, &[&[from], dirs].concat(), name);
         let content = match original.map_err(|errno| path_error(&from.join(name), errno))? {
-            None if !has_originals => newest_content(b, &[&[source], dirs].concat(), name)?,
+            None if !has_originals => newest_content(fs, &[&[source], dirs].concat(), name)?,
             original => original.map(|it| it.content),
         };
         if let Some(content) = content {
             let path = dirs[0].join(name);
-            copies::replace_privately(b, &path, &content)
+            copies::replace_privately(fs, &path, &content)
                 .map_err(|errno| path_error(&path, errno))?;
-            copies::write_all(b, dirs, name, &content);
+            copies::write_all(fs, dirs, name, &content);
         }
     }
-    write(b, dirs, file)
+    write(fs, dirs, file)
 }
 
 /// Returns the newest copy of a file in `dirs`. Fails if there are only damaged ones.
 fn newest_content<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
     name: &str,
 ) -> ListResult<Option<Vec<u8>>> {
-    let valid = dirs.iter().filter_map(|dir| FileCopy::read(b, dir, name));
+    let valid = dirs.iter().filter_map(|dir| FileCopy::read(fs, dir, name));
     if let Some(newest) = valid.max_by_key(|copy| copy.modified_ms) {
         return Ok(Some(newest.content));
     }
-    match dirs.iter().map(|dir| copies::path_of(dir, name)).find(|path| b.stat(path).is_ok()) {
+    match dirs.iter().map(|dir| copies::path_of(dir, name)).find(|path| fs.stat(path).is_ok()) {
         None => Ok(None),
         Some(path) => Err(path_error(
             &path,
@@ -211,21 +212,21 @@ fn newest_content<I: Io>(
 
 /// Writes the topic file of a stopped server into the first of `dirs`, and its copies.
 pub(super) fn write<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
     file: &mut TopicFile,
 ) -> ListResult<()> {
     file.generation = file.generation.wrapping_add(1);
-    let written = TopicWriter::default().rewrite(b, dirs, file, true);
+    let written = TopicWriter::default().rewrite(fs, dirs, file, true);
     written.map_err(|errno| path_error(&dirs[0].join(FILE_NAME), errno))
 }
 
 /// Removes the server's files from a directory that is no longer the first.
-pub(super) fn demote<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Errno> {
+pub(super) fn demote<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), Errno> {
     // While the topic file exists, a repeated command gets here again.
     for name in SERVER_FILES {
-        match b.unlink(&dir.join(name)) {
-            Ok(()) => b.sync_dir(dir)?,
+        match fs.unlink(&dir.join(name)) {
+            Ok(()) => fs.sync_dir(dir)?,
             Err(Errno::ENOENT) => {}
             Err(errno) => return Err(errno),
         }
@@ -235,7 +236,7 @@ pub(super) fn demote<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(),
 
 /// Removes the copies from a directory that has left the server. They would soon be outdated, and
 /// one has the users' verifiers. Its drive may have failed, so errors are ignored.
-pub(super) fn remove_copies<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) {
-    SERVER_FILES.iter().for_each(|name| _ = b.unlink(&copies::path_of(dir, name)));
-    let _ = b.sync_dir(dir);
+pub(super) fn remove_copies<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) {
+    SERVER_FILES.iter().for_each(|name| _ = fs.unlink(&copies::path_of(dir, name)));
+    let _ = fs.sync_dir(dir);
 }

@@ -60,7 +60,7 @@ impl TopicWriter {
     /// all of them. If `is_final`, no new log is started.
     pub fn rewrite<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dirs: &[&Path],
         file: &mut TopicFile,
         is_final: bool,
@@ -68,16 +68,16 @@ impl TopicWriter {
         *self = TopicWriter::default();
         // The topic file refers to a log only if that exists, so that startup can detect its loss.
         let (dir, log) = (dirs[0], dirs[0].join(FILE_NAME));
-        let has_log = !is_final && create(b, &log).and_then(|()| b.sync_dir(dir)).is_ok();
+        let has_log = !is_final && create(fs, &log).and_then(|()| fs.sync_dir(dir)).is_ok();
         file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();
-        b.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
+        fs.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
         for dir in dirs.iter().filter(|_| has_log) {
             // The copy of the topic file syncs this name. The first change reports an error.
             let how = OpenHow { write: true, create: true, ..OpenHow::default() };
-            let _ = b.open(&copies::path_of(dir, FILE_NAME), how).and_then(|log| b.close(log));
+            let _ = fs.open(&copies::path_of(dir, FILE_NAME), how).and_then(|log| fs.close(log));
         }
-        let copies = copies::write_all(b, dirs, super::FILE_NAME, text.as_bytes());
+        let copies = copies::write_all(fs, dirs, super::FILE_NAME, text.as_bytes());
         self.copies = copies.into_iter().map(Path::to_path_buf).collect();
         let listed: HashSet<&String> = file.topics.iter().map(|topic| &topic.id).collect();
         file.placements.retain(|id, _| listed.contains(id));
@@ -85,8 +85,8 @@ impl TopicWriter {
             self.log_bytes_max = LOG_BYTES_MIN.max(text.len() as u64);
         } else {
             // A leftover log is ignored.
-            let _ = b.unlink(&log);
-            dirs.iter().for_each(|dir| _ = b.unlink(&copies::path_of(dir, FILE_NAME)));
+            let _ = fs.unlink(&log);
+            dirs.iter().for_each(|dir| _ = fs.unlink(&copies::path_of(dir, FILE_NAME)));
         }
         Ok(())
     }
@@ -95,7 +95,7 @@ impl TopicWriter {
     /// or if the log is full; the caller then rewrites the topic file.
     pub fn append<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         file: &TopicFile,
         names: &[&str],
@@ -107,16 +107,16 @@ impl TopicWriter {
         };
         let line = checked_line::render(&json.expect("strings, numbers and maps always render"));
         let end = self.log_bytes + line.len() as u64;
-        if end > self.log_bytes_max || self.write(b, &dir.join(FILE_NAME), &line, true).is_err() {
+        if end > self.log_bytes_max || self.write(fs, &dir.join(FILE_NAME), &line, true).is_err() {
             self.log_bytes_max = 0;
             return false;
         }
         // Nothing is acked before the end of a creation, whose line flushes this one too.
         let is_begun = names.first().and_then(|name| file.find(name)).is_some_and(|it| it.making);
         for dir in std::mem::take(&mut self.copies) {
-            match self.write(b, &copies::path_of(&dir, FILE_NAME), &line, !is_begun) {
+            match self.write(fs, &copies::path_of(&dir, FILE_NAME), &line, !is_begun) {
                 Ok(()) => self.copies.push(dir),
-                Err(errno) => copies::withdraw(b, &dir, super::FILE_NAME, errno),
+                Err(errno) => copies::withdraw(fs, &dir, super::FILE_NAME, errno),
             }
         }
         self.log_bytes = end;
@@ -125,17 +125,17 @@ impl TopicWriter {
 
     fn write<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         path: &Path,
         line: &str,
         is_flushed: bool,
     ) -> Result<(), Errno> {
         let how = OpenHow { write: true, truncate: self.log_bytes == 0, ..OpenHow::default() };
-        let log = b.open(path, how)?;
-        let written = b
+        let log = fs.open(path, how)?;
+        let written = fs
             .write_at(log, self.log_bytes, line.as_bytes())
-            .and_then(|()| if is_flushed { b.fdatasync(log) } else { Ok(()) });
-        written.and(b.close(log))
+            .and_then(|()| if is_flushed { fs.fdatasync(log) } else { Ok(()) });
+        written.and(fs.close(log))
     }
 }
 
@@ -164,14 +164,14 @@ fn states(file: &TopicFile, log: &str, names: &[&str]) -> Vec<Change> {
 }
 
 /// Creates the log if it is missing. Existing lines stay valid until the topic file is replaced.
-fn create<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
+fn create<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Errno> {
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
-    let log = match b.open(path, how) {
+    let log = match fs.open(path, how) {
         Err(Errno::EEXIST) => return Ok(()),
         opened => opened?,
     };
-    let flushed = b.fdatasync(log);
-    flushed.and(b.close(log))
+    let flushed = fs.fdatasync(log);
+    flushed.and(fs.close(log))
 }
 
 /// Returns the number of changes that a log has for this topic file, unless it is corrupt.

@@ -284,16 +284,16 @@ impl Topics {
             index,
             at,
         }));
-        let b = &mut cx.disk.blocking();
+        let fs = &mut cx.disk.blocking();
         // The dirty pages that the first `syncfs` writes are gone for the later steps too.
-        let pays = syncfs_pays(b.io, partitions.len() + self.queue.partitions());
+        let pays = syncfs_pays(fs.io, partitions.len() + self.queue.partitions());
         let is_shared = pays && cx.config.storage.shares_syncs();
         let syncs = if is_shared { shared } else { CreationSyncs::Separate };
-        if is_shared && step.len() > 1 && cx.dirs.create_all(b, &partitions, syncs).is_ok() {
+        if is_shared && step.len() > 1 && cx.dirs.create_all(fs, &partitions, syncs).is_ok() {
             return step.iter().map(|_| Ok(())).collect();
         }
         let topics = partitions.chunk_by(|one, next| one.topic == next.topic);
-        topics.map(|partitions| cx.dirs.create_all(b, partitions, syncs)).collect()
+        topics.map(|partitions| cx.dirs.create_all(fs, partitions, syncs)).collect()
     }
 
     /// Takes failed directories offline, and words each topic's error.

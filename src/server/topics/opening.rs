@@ -55,7 +55,7 @@ impl Opening {
                 cx.send(shard, order);
             } else if let ToShard::Open(spec, _) = order {
                 // The log was just created durably, so its recovery needs no syncs.
-                let log = cx.disk.without_retries().with_deferred_syncs(|b| spec.recover(b));
+                let log = cx.disk.without_retries().with_deferred_syncs(|fs| spec.recover(fs));
                 self.unopened.insert(spec.handle, (shard, self.topics.len()));
                 self.unsent[usize::from(shard.0)].push_back(ToShard::Open(spec, Some(log.into())));
             }

@@ -142,8 +142,8 @@ fn adopt_partitions<I: Io>(
             }
             Err(why) => drop(unservable.insert((name, index), why)),
             Ok(None) => {
-                let b = &mut cx.disk.blocking();
-                if let Err(error) = cx.dirs.write_topic_id(b, at, (&name, index), id) {
+                let fs = &mut cx.disk.blocking();
+                if let Err(error) = cx.dirs.write_topic_id(fs, at, (&name, index), id) {
                     cx.dirs.on_error(at, &error);
                 }
             }
@@ -183,16 +183,16 @@ fn is_one_flip_apart(one: Uuid, other: Uuid) -> bool {
 /// Creates the missing partitions of an unfinished topic. Returns true if all exist afterwards.
 fn resume_create<I: Io>(cx: &mut Context<I>, file: &TopicFile, topic: &StoredTopic) -> bool {
     let (name, id, partitions) = (topic.name.as_str(), topic_id(&topic.id), topic.partitions);
-    let b = &mut cx.disk.blocking();
+    let fs = &mut cx.disk.blocking();
     let dir_of = |dirs: &DataDirs, index| {
         let listed = || dirs.online_by_number(file.place_of(topic, index)?.number);
         dirs.place(name, index).or_else(listed)
     };
     // The fast path with one `syncfs` fails if a partition already has records.
     let all: Option<Vec<usize>> = (0..partitions).map(|index| dir_of(&cx.dirs, index)).collect();
-    if let Some(all) = all.filter(|all| syncfs_pays(b.io, all.len()))
+    if let Some(all) = all.filter(|all| syncfs_pays(fs.io, all.len()))
         && cx.config.storage.shares_syncs()
-        && cx.dirs.create_topic(b, (name, &all), id, true).is_ok()
+        && cx.dirs.create_topic(fs, (name, &all), id, true).is_ok()
     {
         return true;
     }
@@ -204,7 +204,7 @@ fn resume_create<I: Io>(cx: &mut Context<I>, file: &TopicFile, topic: &StoredTop
                  {index} of {partitions}"
             );
         }
-        match dir_of(&cx.dirs, index).map(|at| (at, cx.dirs.create(b, at, (name, index), id))) {
+        match dir_of(&cx.dirs, index).map(|at| (at, cx.dirs.create(fs, at, (name, index), id))) {
             Some((_, Ok(()) | Err(DataDirError::Exists { .. }))) => continue,
             Some((at, Err(error))) => drop(cx.dirs.on_error(at, &error)),
             None => {}
@@ -256,8 +256,8 @@ fn replay_journal<I: Io>(
     unservable: &mut Unservable,
 ) -> DirResult {
     let threads = ReplayThreads { count: cx.shards.len(), cpus: cx.config.layout.all() };
-    let (b, file) = (&mut cx.disk.blocking(), store.file());
-    let applied = ReplayedJournal::apply(b, &threads, &cx.dirs, at, file, unservable);
+    let (fs, file) = (&mut cx.disk.blocking(), store.file());
+    let applied = ReplayedJournal::apply(fs, &threads, &cx.dirs, at, file, unservable);
     let Some(replayed) = applied? else { return Ok(()) };
     if replayed.has_damage() {
         // Consumers may have seen records that are now lost, so every log gets a new leader epoch.

@@ -88,8 +88,8 @@ impl TopicStore {
         if std::mem::replace(&mut self.file.placements, placements) == self.file.placements {
             return Ok(());
         }
-        let b = if has_moves { disk.blocking().with_reserve() } else { disk.blocking() };
-        self.rewrite(b).map_err(|errno| self.error(errno))
+        let fs = if has_moves { disk.blocking().with_reserve() } else { disk.blocking() };
+        self.rewrite(fs).map_err(|errno| self.error(errno))
     }
 
     /// Adds topics whose partitions do not exist yet.
@@ -240,9 +240,9 @@ impl TopicStore {
         written.map_err(|errno| self.error(errno))
     }
 
-    fn rewrite<I: Io>(&mut self, mut b: BlockingFs<'_, I>) -> Result<(), Errno> {
+    fn rewrite<I: Io>(&mut self, mut fs: BlockingFs<'_, I>) -> Result<(), Errno> {
         let dirs = Vec::from_iter(self.dirs.iter().map(PathBuf::as_path));
-        let written = self.writer.rewrite(&mut b, &dirs, &mut self.file, self.is_closed);
+        let written = self.writer.rewrite(&mut fs, &dirs, &mut self.file, self.is_closed);
         self.is_dirty = written.is_err() || self.writer.copies() < dirs.len();
         written
     }

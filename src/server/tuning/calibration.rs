@@ -33,7 +33,7 @@ struct File {
 
 /// Returns the cached results, or measures them if the device has both FUA and a volatile cache.
 pub fn load<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     config: &ServerConfig,
     engine: EngineKind,
     facts: &DirFacts,
@@ -42,7 +42,7 @@ pub fn load<I: Io>(
         return None;
     }
     let (machine, path) = (Machine::of(engine, facts), facts.path.join(FILE_NAME));
-    let file = if config.recalibrate { None } else { read(b, &path) };
+    let file = if config.recalibrate { None } else { read(fs, &path) };
     let cached = file.filter(|file| file.machine == machine).map(|file| file.flush);
     let mut costs = cached.filter(|costs| costs.dsync_us > 0 && costs.fdatasync_us > 0);
     if costs.is_some() {
@@ -54,7 +54,7 @@ pub fn load<I: Io>(
     });
     let values = toml::to_string(&File { machine, flush: costs? }).expect("plain values");
     let text = format!("# Calibration results of ringlog. Safe to delete.\n{values}");
-    if let Err(errno) = b.replace_file(&path, text.as_bytes()) {
+    if let Err(errno) = fs.replace_file(&path, text.as_bytes()) {
         tracing::warn!("{}: {errno}; the next start measures again", path.display());
     }
     costs
@@ -69,7 +69,7 @@ impl Machine {
 }
 
 /// Returns `None` if the cache file is missing or invalid.
-fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Option<File> {
-    let bytes = b.read_file(path, FILE_BYTES_MAX).ok()??;
+fn read<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> Option<File> {
+    let bytes = fs.read_file(path, FILE_BYTES_MAX).ok()??;
     toml::from_str(std::str::from_utf8(&bytes).ok()?).ok()
 }

@@ -24,11 +24,11 @@ const PASS: Pass = Pass {
 fn restart(world: &World, log: &Log) -> i64 {
     let mut io = world.engine();
     let pool = Pool::new(16 << 20);
-    let b = &mut BlockingFs::new(&mut io, pool.clone());
+    let fs = &mut BlockingFs::new(&mut io, pool.clone());
     let config = LogConfig { compacted: true, deletes: false, ..LogConfig::default() };
     let params =
         OpenParams { recovery_point: Offset::new(log.growing()), ..OpenParams::unknown(config) };
-    let (opened, report) = open(b, Path::new(DIR), &params, &pool).unwrap();
+    let (opened, report) = open(fs, Path::new(DIR), &params, &pool).unwrap();
     assert!(report.cuts.is_empty() && report.damage.is_empty(), "{report:?}");
     opened.written_end().get()
 }

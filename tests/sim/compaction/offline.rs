@@ -52,9 +52,9 @@ pub struct Pass {
 /// Compacts everything but the last segment.
 pub fn compact(world: &World, pass: Pass) -> Result<PassResult, Error> {
     let mut io = world.engine();
-    let b = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let fs = &mut BlockingFs::new(&mut io, Pool::new(16 << 20));
     let dir = Path::new(DIR);
-    let found = survey(b, dir)?;
+    let found = survey(fs, dir)?;
     let (growing, closed) = found.segments.split_last().unwrap();
     let segment = |(one, newest_ms): (&OldSegment, &i64)| CleanerSegment {
         base: one.base,
@@ -83,5 +83,5 @@ pub fn compact(world: &World, pass: Pass) -> Result<PassResult, Error> {
         is_dry: false,
         asked: None,
     };
-    run(b, &job, PassBudget::UNLIMITED, &mut OfflineHost(dir))
+    run(fs, &job, PassBudget::UNLIMITED, &mut OfflineHost(dir))
 }

@@ -17,7 +17,7 @@ fn brokers_directory(partitions: &[&str]) -> World {
     world.make_dir_durably("/a");
     for name in partitions {
         let id = Uuid::from_u128(name.len() as u128);
-        with(&world, |b| create(b, &Path::new("/a").join(name), id, 0)).unwrap();
+        with(&world, |fs| create(fs, &Path::new("/a").join(name), id, 0)).unwrap();
     }
     world.write_file_durably("/a/cleaner-offset-checkpoint", "0\n1\nsettings 0 0\n");
     world

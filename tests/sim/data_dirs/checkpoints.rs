@@ -40,8 +40,8 @@ fn rows_in(world: &World, dir: &str) -> [String; 4] {
 fn a_partition_that_awaits_its_recovery_keeps_its_rows() {
     let world = checkpointed();
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-    let (dirs, topics) = DataDirs::open(&mut b, &paths(&AB), &mut |_| Ok(None)).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(16 << 20));
+    let (dirs, topics) = DataDirs::open(&mut fs, &paths(&AB), &mut |_| Ok(None)).unwrap();
     let flags = Flags { data_dir: Some(paths(&AB)), ..Flags::default() };
     let config = ServerConfig::resolve(flags, &[0]).unwrap();
     // This shard never gets to its partitions.
@@ -102,7 +102,7 @@ fn a_moved_partition_takes_its_rows_along() {
     for was_clean in [true, false] {
         let world = checkpointed();
         if !was_clean {
-            with(&world, |b| b.unlink(Path::new("/b/.kafka_cleanshutdown")).unwrap());
+            with(&world, |fs| fs.unlink(Path::new("/b/.kafka_cleanshutdown")).unwrap());
         }
         mv(&world, "/b/t-1", "/a/t-1");
         let spec = opened_with(&world, &AB);

@@ -32,13 +32,13 @@ fn refusal(world: &World, dirs: &[&str]) -> String {
 
 /// Creates a log in `dir` that the topic file does not know, as a broker leaves one.
 fn plant_log(world: &World, dir: &str, id: u128) {
-    with(world, |b| create(b, Path::new(dir), Uuid::from_u128(id), 0).unwrap());
+    with(world, |fs| create(fs, Path::new(dir), Uuid::from_u128(id), 0).unwrap());
 }
 
-fn mv(b: &mut BlockingFs<'_, SimIo>, from: &str, to: &str) {
-    b.rename(Path::new(from), Path::new(to)).unwrap();
-    b.sync_dir(Path::new("/")).unwrap();
-    b.sync_dir(Path::new(to).parent().unwrap()).unwrap();
+fn mv(fs: &mut BlockingFs<'_, SimIo>, from: &str, to: &str) {
+    fs.rename(Path::new(from), Path::new(to)).unwrap();
+    fs.sync_dir(Path::new("/")).unwrap();
+    fs.sync_dir(Path::new(to).parent().unwrap()).unwrap();
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn a_new_partition_goes_to_the_directory_with_the_fewest_and_is_found_there_agai
     server.stop(&[]);
     world.kill();
     // A partition that was moved by hand between two runs is served from its new place.
-    with(&world, |b| mv(b, "/a/t-3", "/c/t-3"));
+    with(&world, |fs| mv(fs, "/a/t-3", "/c/t-3"));
     let mut server = Server::start(&world, &["/a", "/c", "/b"]).unwrap();
     assert_eq!(places(&server), ["/a", "/b", "/c", "/c", "/b", "/c"]);
     server.create("x", 1, &[]).unwrap();
@@ -80,7 +80,7 @@ fn one_partition_in_two_directories_stops_the_start_and_both_are_named() {
     assert!(why.contains("/b/t-1") && why.contains("/c/t-1"), "{why}");
     // The refused start changed nothing: without the second copy, the next start is as clean as
     // before.
-    with(&world, |b| mv(b, "/c/t-1", "/t-1"));
+    with(&world, |fs| mv(fs, "/c/t-1", "/t-1"));
     let server = Server::start(&world, &ABC).unwrap();
     assert!(server.specs.values().all(|spec| spec.clean));
 }
@@ -205,10 +205,10 @@ fn a_partition_without_an_id_is_adopted_and_a_foreign_one_is_not_served() {
     world.kill();
     plant_log(&world, "/a/old-0", 1);
     plant_log(&world, "/a/old-1", 1);
-    with(&world, |b| {
+    with(&world, |fs| {
         for index in [0, 1] {
-            b.unlink(Path::new(&format!("/a/old-{index}/partition.metadata"))).unwrap();
-            b.sync_dir(Path::new(&format!("/a/old-{index}"))).unwrap();
+            fs.unlink(Path::new(&format!("/a/old-{index}/partition.metadata"))).unwrap();
+            fs.sync_dir(Path::new(&format!("/a/old-{index}"))).unwrap();
         }
     });
     let server = Server::start(&world, &["/a"]).unwrap();

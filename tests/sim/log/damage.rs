@@ -53,11 +53,11 @@ fn break_byte(world: &World, at: usize) {
 fn flip_bits(world: &World, at: usize, bits: u8) {
     let was = world.read_file(log_file()).unwrap()[at];
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-    let file = b.open(&log_file(), OpenHow { write: true, ..OpenHow::default() }).unwrap();
-    b.write_at(file, at as u64, &[was ^ bits]).unwrap();
-    b.fdatasync(file).unwrap();
-    b.close(file).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    let file = fs.open(&log_file(), OpenHow { write: true, ..OpenHow::default() }).unwrap();
+    fs.write_at(file, at as u64, &[was ^ bits]).unwrap();
+    fs.fdatasync(file).unwrap();
+    fs.close(file).unwrap();
 }
 
 fn listed(world: &World) -> Vec<DamageRow> {

@@ -12,19 +12,19 @@ use uuid::Uuid;
 
 fn with<T>(world: &World, work: impl FnOnce(&DataDir, &mut BlockingFs<'_, SimIo>) -> T) -> T {
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
-    work(&DataDir::new(DATA), &mut b)
+    let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
+    work(&DataDir::new(DATA), &mut fs)
 }
 
 #[test]
 fn a_clean_marker_counts_for_one_start_only() {
     for seed in 0..20 {
         let world = world(seed);
-        with(&world, |data, b| data.write_clean_marker(b).unwrap());
+        with(&world, |data, fs| data.write_clean_marker(fs).unwrap());
         world.power_cut();
-        assert!(with(&world, |data, b| data.take_clean_marker(b).unwrap()), "it was durable");
+        assert!(with(&world, |data, fs| data.take_clean_marker(fs).unwrap()), "it was durable");
         world.power_cut();
-        assert!(!with(&world, |data, b| data.take_clean_marker(b).unwrap()), "its removal was");
+        assert!(!with(&world, |data, fs| data.take_clean_marker(fs).unwrap()), "its removal was");
     }
 }
 
@@ -34,17 +34,17 @@ fn checkpoints_come_back_and_garbled_ones_are_errors() {
     let offsets: CheckpointOffsets =
         [(("a-b".to_string(), 3), offset(70)), (("c".to_string(), 0), offset(0))].into();
     for which in Checkpoint::ALL {
-        with(&world, |data, b| {
-            assert_eq!(data.read_checkpoint(b, which).unwrap(), CheckpointOffsets::new());
-            data.replace_checkpoint(b, which, &offsets).unwrap();
+        with(&world, |data, fs| {
+            assert_eq!(data.read_checkpoint(fs, which).unwrap(), CheckpointOffsets::new());
+            data.replace_checkpoint(fs, which, &offsets).unwrap();
         });
     }
     world.power_cut();
     for which in Checkpoint::ALL {
-        with(&world, |data, b| assert_eq!(data.read_checkpoint(b, which).unwrap(), offsets));
+        with(&world, |data, fs| assert_eq!(data.read_checkpoint(fs, which).unwrap(), offsets));
         let path = DataDir::new(DATA).path().join(which.file_name());
         world.write_file_durably(path, b"0\n2\na 0 1\n".to_vec());
-        let error = with(&world, |data, b| data.read_checkpoint(b, which).unwrap_err());
+        let error = with(&world, |data, fs| data.read_checkpoint(fs, which).unwrap_err());
         assert!(error.is_storage_failure(), "{error}");
         assert!(error.to_string().contains(which.file_name()), "{error}");
     }
@@ -59,12 +59,12 @@ fn a_directory_knows_whose_it_is() {
         cluster_id: Some("cluster".to_string()),
         directory_id: Some(Uuid::from_u128(9)),
     };
-    with(&world, |data, b| {
-        assert_eq!(data.read_meta(b).unwrap(), None);
-        data.write_meta(b, &meta, "a date").unwrap();
+    with(&world, |data, fs| {
+        assert_eq!(data.read_meta(fs).unwrap(), None);
+        data.write_meta(fs, &meta, "a date").unwrap();
     });
     world.power_cut();
-    with(&world, |data, b| assert_eq!(data.read_meta(b).unwrap(), Some(meta)));
+    with(&world, |data, fs| assert_eq!(data.read_meta(fs).unwrap(), Some(meta)));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn the_scan_tells_logs_from_what_is_none() {
     }
     world.make_dir_durably(format!("{DATA}/gone-0.0123456789abcdef0123456789abcdef-delete"));
     world.write_file_durably(format!("{DATA}/notes.txt"), Vec::new());
-    let found = with(&world, |data, b| data.scan(b).unwrap());
+    let found = with(&world, |data, fs| data.scan(fs).unwrap());
     let found: Vec<_> =
         found.iter().map(|log| (log.topic.as_str(), log.partition, log.state)).collect();
     assert_eq!(
@@ -89,15 +89,15 @@ fn the_scan_tells_logs_from_what_is_none() {
         ]
     );
     world.make_dir_durably(format!("{DATA}/b-01"));
-    let twice = with(&world, |data, b| data.scan(b).unwrap_err());
+    let twice = with(&world, |data, fs| data.scan(fs).unwrap_err());
     assert!(matches!(twice, DataDirError::Twice { .. }), "{twice}");
     let told = twice.to_string();
     assert!(told.contains("/data/b-1 ") && told.contains("/data/b-01"), "both paths: {told}");
     let world = support::world(2);
     world.make_dir_durably(format!("{DATA}/b-1.old"));
-    assert!(with(&world, |data, b| data.scan(b).unwrap()).is_empty());
+    assert!(with(&world, |data, fs| data.scan(fs).unwrap()).is_empty());
     world.write_file_durably(format!("{DATA}/b-1.old/00000000000000000000.log"), Vec::new());
-    let foreign = with(&world, |data, b| data.scan(b).unwrap_err());
+    let foreign = with(&world, |data, fs| data.scan(fs).unwrap_err());
     assert!(foreign.to_string().starts_with("/data/b-1.old: "), "{foreign}");
     assert!(!foreign.is_storage_failure(), "no broken disk, but a name that is no partition's");
 }

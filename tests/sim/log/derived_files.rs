@@ -130,10 +130,10 @@ fn put(world: &World, path: &Path, bytes: Option<Vec<u8>>) {
         return world.write_file_durably(path, bytes);
     }
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
-    let gone = b.unlink(path);
+    let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
+    let gone = fs.unlink(path);
     assert!(matches!(gone, Ok(()) | Err(Errno::ENOENT)), "{gone:?}");
-    b.sync_dir(path.parent().unwrap()).unwrap();
+    fs.sync_dir(path.parent().unwrap()).unwrap();
 }
 
 fn all_is_there(driver: &mut Driver, written: &Written, what: &str) {

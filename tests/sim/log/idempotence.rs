@@ -576,14 +576,14 @@ fn small() -> LogConfig {
 
 fn remove_snapshots(world: &World) {
     let mut io = world.engine();
-    let mut b = ringlog_engine::io::blocking::BlockingFs::new(
+    let mut fs = ringlog_engine::io::blocking::BlockingFs::new(
         &mut io,
         ringlog_engine::io::buffers::Pool::new(1 << 20),
     );
     for at in snapshots(world) {
-        b.unlink(&log_dir().join(format!("{at:020}.snapshot"))).unwrap();
+        fs.unlink(&log_dir().join(format!("{at:020}.snapshot"))).unwrap();
     }
-    b.sync_dir(&log_dir()).unwrap();
+    fs.sync_dir(&log_dir()).unwrap();
 }
 
 #[test]

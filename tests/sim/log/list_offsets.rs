@@ -164,8 +164,8 @@ fn readers_of_committed_records_stop_before_open_transactions() {
             2 => world.write_file_durably(file(FileKind::TxnIndex), vec![9; 34]),
             3 => {
                 let mut io = world.engine();
-                let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-                b.unlink(&file(FileKind::TxnIndex)).unwrap();
+                let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+                fs.unlink(&file(FileKind::TxnIndex)).unwrap();
             }
             _ => {}
         }

@@ -90,9 +90,9 @@ fn assert_complete(driver: &mut Driver, store: &ModelStore) {
 }
 
 fn remove(driver: &mut Driver, name: &str) {
-    let mut b = BlockingFs::new(&mut driver.io, driver.pool.clone());
-    b.unlink(&log_dir().join(name)).unwrap();
-    b.sync_dir(&log_dir()).unwrap();
+    let mut fs = BlockingFs::new(&mut driver.io, driver.pool.clone());
+    fs.unlink(&log_dir().join(name)).unwrap();
+    fs.sync_dir(&log_dir()).unwrap();
 }
 
 #[test]

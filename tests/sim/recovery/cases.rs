@@ -513,17 +513,17 @@ fn ten_thousand_new_partitions_survive_a_power_cut() {
     use ringlog_engine::log::create;
     let world = world(1);
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
+    let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
     let data = ringlog_engine::log::datadir::DataDir::new(support::DATA);
     for partition in 0..10_000 {
         let dir = data.log_dir("many", partition);
-        create(&mut b, &dir, uuid::Uuid::from_u128(3), 0).unwrap();
+        create(&mut fs, &dir, uuid::Uuid::from_u128(3), 0).unwrap();
     }
-    assert_eq!(data.scan(&mut b).unwrap().len(), 10_000);
+    assert_eq!(data.scan(&mut fs).unwrap().len(), 10_000);
     world.power_cut();
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
-    assert_eq!(data.scan(&mut b).unwrap().len(), 10_000);
+    let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
+    assert_eq!(data.scan(&mut fs).unwrap().len(), 10_000);
     for partition in [0, 5_000, 9_999] {
         let dir = data.log_dir("many", partition);
         assert_eq!(world.read_file(dir.join("00000000000000000000.log")), Some(Vec::new()));

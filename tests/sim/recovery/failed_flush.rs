@@ -32,12 +32,12 @@ fn after_failed_flush(seed: u64) -> World {
 /// Returns true if the segment has a block that a plain read cannot get from the disk.
 fn has_unreadable_block(world: &World) -> bool {
     let (mut io, pool) = (world.engine(), Pool::new(8 << 20));
-    let mut b = BlockingFs::new(&mut io, pool.clone());
-    let file = b.open(&log_dir().join(LOG), OpenHow::default()).unwrap();
-    b.drop_cache(file).unwrap();
-    (0..b.len(file).unwrap())
+    let mut fs = BlockingFs::new(&mut io, pool.clone());
+    let file = fs.open(&log_dir().join(LOG), OpenHow::default()).unwrap();
+    fs.drop_cache(file).unwrap();
+    (0..fs.len(file).unwrap())
         .step_by(4096)
-        .any(|pos| b.run(Op::Read { file, pos, max: 1, into: pool.window(1).unwrap() }).is_err())
+        .any(|pos| fs.run(Op::Read { file, pos, max: 1, into: pool.window(1).unwrap() }).is_err())
 }
 
 fn values(driver: &mut Driver) -> Vec<Vec<u8>> {
@@ -69,9 +69,9 @@ fn a_record_that_recovery_keeps_can_be_fetched_from_lost_blocks() {
         let (path, bytes) = (log_dir().join(LOG), batch(&[&zeros], Codec::None, 1));
         world.write_file_durably(&path, &bytes[..4096]);
         let mut io = world.engine();
-        let mut b = BlockingFs::new(&mut io, Pool::new(8 << 20));
-        let file = b.open(&path, OpenHow { write: true, ..OpenHow::default() }).unwrap();
-        b.write_at(file, 4096, &bytes[4096..]).unwrap();
+        let mut fs = BlockingFs::new(&mut io, Pool::new(8 << 20));
+        let file = fs.open(&path, OpenHow { write: true, ..OpenHow::default() }).unwrap();
+        fs.write_at(file, 4096, &bytes[4096..]).unwrap();
         world.fail_writeback(&path);
         unreadable += usize::from(has_unreadable_block(&world));
         let mut driver = Driver::start(&world, LogConfig::default()).unwrap();

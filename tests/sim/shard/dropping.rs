@@ -23,8 +23,8 @@ const ROUNDS: u32 = 100;
 fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBuf) {
     let dir = PathBuf::from(DATA_DIR).join(format!("gone-{round}"));
     let mut io = server.world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-    ringlog_engine::log::create(&mut b, &dir, ID, 0).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    ringlog_engine::log::create(&mut fs, &dir, ID, 0).unwrap();
     let handle = catalogue::handle(1, 2 + round);
     server.open_in(setup, handle, &dir);
     (handle, dir)
@@ -33,13 +33,13 @@ fn open_one(server: &mut SimShard, setup: &Setup, round: u32) -> (Handle, PathBu
 /// Removes a partition's directory as the control thread does after the shard has let go of it.
 fn remove(server: &SimShard, dir: &Path) {
     let mut io = server.world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
     let aside = dir.with_extension("0123456789abcdef0123456789abcdef-delete");
-    b.rename(dir, &aside).unwrap();
-    for entry in b.list(&aside).unwrap() {
-        b.unlink(&aside.join(entry.name)).unwrap();
+    fs.rename(dir, &aside).unwrap();
+    for entry in fs.list(&aside).unwrap() {
+        fs.unlink(&aside.join(entry.name)).unwrap();
     }
-    b.remove_dir(&aside).unwrap();
+    fs.remove_dir(&aside).unwrap();
 }
 
 /// Produce, roll and flush requests wait for flushes while their topic is deleted. Each succeeds or

@@ -187,8 +187,8 @@ impl Threads {
 
     pub(super) fn spawn(world: &World, options: &Options) -> Result<Threads, String> {
         let mut io = world.engine();
-        let mut b = BlockingFs::new(&mut io, Pool::new(16 << 20));
-        let (dirs, topics) = DataDirs::open(&mut b, &options.dirs, &mut |_| Ok(None))
+        let mut fs = BlockingFs::new(&mut io, Pool::new(16 << 20));
+        let (dirs, topics) = DataDirs::open(&mut fs, &options.dirs, &mut |_| Ok(None))
             .map_err(|error| error.to_string())?;
         let (to_control, for_control) = sync_channel(1024);
         let (small, from_shards) = options.limits.control_messages_max.map(sync_channel).unzip();

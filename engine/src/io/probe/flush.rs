@@ -46,10 +46,10 @@ pub fn measure(engine: EngineKind, dir: &Path) -> Result<FlushCosts, Errno> {
 fn try_with<I: Io>(io: &mut I, dir: &Path) -> Result<FlushCosts, Errno> {
     let (path, pool) = (trial_path(dir), Pool::new(1 << 20));
     let how = OpenHow { write: true, create: true, exclusive: true, truncate: false, direct: true };
-    let mut b = BlockingFs::new(io, pool.clone());
-    let opened = b.open(&path, how);
+    let mut fs = BlockingFs::new(io, pool.clone());
+    let opened = fs.open(&path, how);
     // open(2) creates the file even if it then rejects O_DIRECT, so always unlink.
-    b.unlink(&path)?;
+    fs.unlink(&path)?;
     let file = opened?;
     let mut round = |how| -> Result<u64, Errno> {
         let began = io.now();

@@ -75,16 +75,16 @@ fn on<I: Io>(io: &mut I, dir: &Path) -> Result<SendRates, Errno> {
         consume(stream);
     });
     let pool = Pool::new(16 << 20);
-    let mut b = BlockingFs::new(io, pool.clone());
-    let (accepted, _) = b.run(Op::Accept { listener })?;
+    let mut fs = BlockingFs::new(io, pool.clone());
+    let (accepted, _) = fs.run(Op::Accept { listener })?;
     let Outcome::Accepted { socket, .. } = accepted else { unreachable!("accept gave a file") };
-    let measured = trial_file(&mut b, dir).and_then(|file| {
-        let measured = Trial { b: &mut b, pool, socket, file }.run();
-        b.close(file)?;
+    let measured = trial_file(&mut fs, dir).and_then(|file| {
+        let measured = Trial { fs: &mut fs, pool, socket, file }.run();
+        fs.close(file)?;
         measured
     });
-    b.close(socket)?;
-    b.close(listener)?;
+    fs.close(socket)?;
+    fs.close(listener)?;
     // The consumer exits at end of stream.
     let _ = reader.join();
     measured
@@ -116,18 +116,18 @@ fn consume(mut stream: TcpStream) {
 }
 
 /// Creates an unlinked, cached file of the largest response size.
-fn trial_file<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<FileId, Errno> {
+fn trial_file<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<FileId, Errno> {
     let path = trial_path(dir);
     let how = OpenHow { write: true, create: true, exclusive: true, ..OpenHow::default() };
-    let file = b.open(&path, how)?;
-    b.unlink(&path)?;
+    let file = fs.open(&path, how)?;
+    fs.unlink(&path)?;
     let most = SIZES.into_iter().max().unwrap_or_default();
-    b.write_at(file, 0, &vec![7; most as usize])?;
+    fs.write_at(file, 0, &vec![7; most as usize])?;
     Ok(file)
 }
 
 struct Trial<'t, 'b, I: Io> {
-    b: &'t mut BlockingFs<'b, I>,
+    fs: &'t mut BlockingFs<'b, I>,
     pool: Pool,
     socket: FileId,
     file: FileId,
@@ -172,7 +172,7 @@ impl<I: Io> Trial<'_, '_, I> {
     fn reply(&mut self, path: SendPath, len: u32) -> Result<(), Errno> {
         self.send_reply(path, len)?;
         let into = self.pool.window(1).ok_or(Errno(libc::ENOMEM))?;
-        let (asked, _) = self.b.run(Op::Recv { socket: self.socket, into })?;
+        let (asked, _) = self.fs.run(Op::Recv { socket: self.socket, into })?;
         moved(&asked).map(|_| ())
     }
 
@@ -185,7 +185,7 @@ impl<I: Io> Trial<'_, '_, I> {
             while into.len() < HEAD_LEN + len as usize {
                 let have = (into.len() - HEAD_LEN) as u32;
                 let (pos, max) = (u64::from(have), len - have);
-                let (got, op) = self.b.run(Op::Read { file: self.file, pos, max, into })?;
+                let (got, op) = self.fs.run(Op::Read { file: self.file, pos, max, into })?;
                 let Op::Read { into: back, .. } = op else { unreachable!("the op comes back") };
                 into = back;
                 moved(&got)?;
@@ -200,7 +200,7 @@ impl<I: Io> Trial<'_, '_, I> {
                 SendPath::Splice => Op::Splice { socket, file, pos, len: left },
                 _ => Op::Sendfile { socket, file, pos, len: left },
             };
-            pos += u64::from(moved(&self.b.run(op)?.0)?);
+            pos += u64::from(moved(&self.fs.run(op)?.0)?);
         }
         Ok(())
     }
@@ -208,7 +208,7 @@ impl<I: Io> Trial<'_, '_, I> {
     fn send(&mut self, bytes: Slice, more: bool) -> Result<(), Errno> {
         let mut bufs = BufList::of(bytes);
         while !bufs.is_empty() {
-            let (sent, op) = self.b.run(Op::Send { socket: self.socket, bufs, more })?;
+            let (sent, op) = self.fs.run(Op::Send { socket: self.socket, bufs, more })?;
             let Op::Send { bufs: back, .. } = op else { unreachable!("the op comes back") };
             bufs = back;
             bufs.advance(moved(&sent)? as usize);

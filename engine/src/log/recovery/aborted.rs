@@ -41,10 +41,10 @@ pub(super) struct AbortedCheck {
 }
 
 impl AbortedCheck {
-    pub fn load<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<AbortedCheck, OpenError> {
+    pub fn load<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<AbortedCheck, OpenError> {
         let mut check = AbortedCheck::default();
         let path = dir.join(CHECKSUMS_FILE);
-        let stored = read_derived(b, &path, INDEX_BYTES_MAX)?;
+        let stored = read_derived(fs, &path, INDEX_BYTES_MAX)?;
         if let Some(bytes) = stored {
             // A corrupt file only costs the search of all segments.
             check.checksums = txn_index::parse_checksums(&bytes).unwrap_or_default();
@@ -52,11 +52,11 @@ impl AbortedCheck {
             return Ok(check);
         }
         check.lacks_snapshots = true;
-        for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
+        for entry in fs.list(dir).map_err(OpenError::io("listing", dir))? {
             let file = SegmentFile::parse(&entry.name).filter(|_| !entry.is_dir);
             let Some(file) = file.filter(|file| file.state == FileState::Live) else { continue };
             let producers = match file.kind {
-                FileKind::Snapshot => read_snapshot(b, &dir.join(&entry.name))?,
+                FileKind::Snapshot => read_snapshot(fs, &dir.join(&entry.name))?,
                 _ => None,
             };
             check.lacks_snapshots &= producers.is_none();
@@ -76,11 +76,11 @@ impl AbortedCheck {
     /// Reads the entries of a segment's index, or returns `None` if it must be rebuilt.
     pub fn read<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         log: &LogFiles,
     ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
-        let Some(entries) = read(b, dir, log.base)? else { return Ok(None) };
+        let Some(entries) = read(fs, dir, log.base)? else { return Ok(None) };
         let at = self.checksums.partition_point(|row| row.base < log.base.get());
         let saved = self.checksums.get(at).copied();
         let saved = saved.filter(|row| (row.base, row.log_bytes) == (log.base.get(), log.len));
@@ -89,7 +89,7 @@ impl AbortedCheck {
         let is_complete = match saved {
             Some(row) => row.crc == txn_index::checksum(&entries),
             None if is_trusted && (self.checksums_crc.is_some() || self.lacks_snapshots) => {
-                self.search(b, dir, log, &entries)?
+                self.search(fs, dir, log, &entries)?
             }
             None => true,
         };
@@ -109,7 +109,7 @@ impl AbortedCheck {
     /// lacks the markers that were appended since it was written.
     pub fn restore<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         Range { start: base, end }: Range<Offset>,
         aborted: &mut Vec<AbortedTxn>,
@@ -117,18 +117,18 @@ impl AbortedCheck {
         is_read_only: bool,
     ) -> Result<(), OpenError> {
         let is_preferred = is_damaged || self.last_checked == Some(base);
-        if is_preferred && let Some(mut stored) = read(b, dir, base)? {
+        if is_preferred && let Some(mut stored) = read(fs, dir, base)? {
             stored.retain(|entry| entry.last_offset < end.get());
             let last = stored.last().map_or(-1, |entry| entry.last_offset);
             aborted.splice(..aborted.partition_point(|entry| entry.last_offset <= last), stored);
         }
-        if is_read_only { Ok(()) } else { write(b, dir, base, aborted) }
+        if is_read_only { Ok(()) } else { write(fs, dir, base, aborted) }
     }
 
     /// Returns true if `entries` has all transactions that the segment's markers abort.
     fn search<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         log: &LogFiles,
         entries: &[AbortedTxn],
@@ -137,13 +137,13 @@ impl AbortedCheck {
             let dir = dir.display();
             tracing::info!(%dir, "reading segments once, to check their transaction indexes");
         }
-        if let Some(producers) = read_snapshot(b, &path_of(dir, log.base, FileKind::Snapshot))? {
+        if let Some(producers) = read_snapshot(fs, &path_of(dir, log.base, FileKind::Snapshot))? {
             let open = producers.iter().filter(|one| one.current_txn_first_offset >= 0);
             self.open = open.map(|one| one.producer_id).collect();
         }
         let path = path_of(dir, log.base, FileKind::Log);
-        let searched = with_file(b, &path, |b, file| {
-            self.walk(b, FileCursor::new(file, log.len), log, entries)
+        let searched = with_file(fs, &path, |fs, file| {
+            self.walk(fs, FileCursor::new(file, log.len), log, entries)
         });
         match searched {
             // An unreadable sector loses the records in it, but not the partition.
@@ -158,18 +158,18 @@ impl AbortedCheck {
     /// Walks the batch headers. A marker needs an entry only if its transaction has records here.
     fn walk<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         mut cursor: FileCursor,
         log: &LogFiles,
         entries: &[AbortedTxn],
     ) -> Result<bool, Errno> {
         let (mut pos, mut is_complete) = (0, true);
         while pos < cursor.len {
-            let Ok(header) = cursor.header(b, pos)? else {
-                pos = next_batch(b, &mut cursor, pos, log.base)?.map_or(cursor.len, |(at, _)| at);
+            let Ok(header) = cursor.header(fs, pos)? else {
+                pos = next_batch(fs, &mut cursor, pos, log.base)?.map_or(cursor.len, |(at, _)| at);
                 continue;
             };
-            if let Some(marker) = marker_at(b, &mut cursor, pos, &header)? {
+            if let Some(marker) = marker_at(fs, &mut cursor, pos, &header)? {
                 let had_records = self.open.remove(&marker.producer_id);
                 let found =
                     entries.binary_search_by_key(&header.last_offset(), |it| it.last_offset);
@@ -187,16 +187,16 @@ impl AbortedCheck {
 
 /// Returns `None` if the snapshot is missing or corrupt.
 fn read_snapshot<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
 ) -> Result<Option<Vec<ProducerEntry>>, OpenError> {
-    let bytes = read_derived(b, path, SNAPSHOT_BYTES_MAX)?;
+    let bytes = read_derived(fs, path, SNAPSHOT_BYTES_MAX)?;
     Ok(bytes.and_then(|bytes| snapshot::parse(&bytes).ok()))
 }
 
 /// Decodes the batch at `pos`, if it is a marker.
 fn marker_at<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     header: &BatchHeader,
@@ -205,32 +205,32 @@ fn marker_at<I: Io>(
     if !header.is_control() || len > MARKER_BYTES_MAX {
         return Ok(None);
     }
-    let payload = cursor.bytes(b, pos, len)?.get(RECORDS..len).unwrap_or_default();
+    let payload = cursor.bytes(fs, pos, len)?.get(RECORDS..len).unwrap_or_default();
     Ok(Marker::decode(header, payload).map(|(marker, _)| marker))
 }
 
 /// Returns the transaction that the batch at `pos` aborts, if it has records in this log. Call this
 /// before the batch is applied to the producer state.
 pub(super) fn aborted_by<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     header: &BatchHeader,
     producers: &Replay,
 ) -> Result<Option<AbortedTxn>, Errno> {
-    let marker = marker_at(b, cursor, pos, header)?;
+    let marker = marker_at(fs, cursor, pos, header)?;
     Ok(marker.and_then(|marker| producers.state.aborted_by(marker, header.last_offset())))
 }
 
 /// Reads the entries of a segment's index, or returns `None` if it is invalid. A partial last entry
 /// is removed, because Kafka would append the next one after it.
 fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
 ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let bytes = read_derived(b, &path, INDEX_BYTES_MAX)?;
+    let bytes = read_derived(fs, &path, INDEX_BYTES_MAX)?;
     let bytes = bytes.unwrap_or_default();
     let entries = txn_index::entries(&bytes).collect::<Result<Vec<_>, _>>().ok();
     let is_valid = |entries: &Vec<AbortedTxn>| {
@@ -245,24 +245,24 @@ fn read<I: Io>(
     if rest > 0 {
         let whole = bytes.get(..bytes.len() - rest).unwrap_or_default();
         tracing::warn!(path = %path.display(), bytes = rest, "removed a partial last entry");
-        b.replace_file(&path, whole).map_err(OpenError::io("writing", path))?;
+        fs.replace_file(&path, whole).map_err(OpenError::io("writing", path))?;
     }
     Ok(Some(entries))
 }
 
 /// Makes the file match the markers that the scan has found.
 fn write<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     aborted: &[AbortedTxn],
 ) -> Result<(), OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let stored = read_derived(b, &path, INDEX_BYTES_MAX)?;
+    let stored = read_derived(fs, &path, INDEX_BYTES_MAX)?;
     let bytes = txn_index::render(aborted);
     match stored {
         stored if stored.as_deref().unwrap_or_default() == bytes => Ok(()),
-        Some(_) if bytes.is_empty() => remove_file(b, &path),
-        _ => b.replace_file(&path, &bytes).map_err(OpenError::io("writing", path)),
+        Some(_) if bytes.is_empty() => remove_file(fs, &path),
+        _ => fs.replace_file(&path, &bytes).map_err(OpenError::io("writing", path)),
     }
 }

@@ -74,11 +74,15 @@ impl FileCursor {
     }
 
     /// Returns the start of the trailing zeros that preallocation leaves, but at least `from`.
-    pub fn find_used<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, from: u64) -> Result<u64, Errno> {
+    pub fn find_used<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        from: u64,
+    ) -> Result<u64, Errno> {
         while self.used > from {
             let at = self.used.saturating_sub(WINDOW_BYTES as u64).max(from);
             let want = (self.used - at) as usize;
-            let bytes = self.bytes(b, at, want)?;
+            let bytes = self.bytes(fs, at, want)?;
             let bytes = bytes.get(..want).unwrap_or(bytes);
             // The fold vectorises, unlike the search.
             let is_zero = bytes.iter().fold(0, |all, byte| all | byte) == 0;
@@ -103,7 +107,7 @@ impl FileCursor {
     /// Returns at least `want` bytes at `pos`, unless the file ends. `want` must fit the window.
     pub fn bytes<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         pos: u64,
         want: usize,
     ) -> Result<&[u8], Errno> {
@@ -113,13 +117,13 @@ impl FileCursor {
             let len = (self.len.saturating_sub(pos)).min(self.window_max as u64) as usize;
             self.window.resize(len, 0);
             let read = match &mut self.unreadable {
-                Some(unreadable) => unreadable.read_at(b, self.file, pos, &mut self.window),
-                None => b.read_at(self.file, pos, &mut self.window),
+                Some(unreadable) => unreadable.read_at(fs, self.file, pos, &mut self.window),
+                None => fs.read_at(self.file, pos, &mut self.window),
             };
             self.window.truncate(read.unwrap_or(0));
             self.at = pos;
             self.read += read? as u64;
-            self.log_progress(b.io.now());
+            self.log_progress(fs.io.now());
         }
         let skip = usize::try_from(pos - self.at).expect("inside the window");
         Ok(self.window.get(skip..).unwrap_or_default())
@@ -136,11 +140,11 @@ impl FileCursor {
     /// Parses the header at `pos`, and checks that the batch fits the file.
     pub fn header<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         pos: u64,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
         let left = self.len.saturating_sub(pos);
-        let parsed = stored::parse_header(self.bytes(b, pos, HEADER_LEN)?);
+        let parsed = stored::parse_header(self.bytes(fs, pos, HEADER_LEN)?);
         if self.first_unreadable(pos..pos + HEADER_LEN as u64).is_some() {
             return Ok(Err(Fault::Unreadable));
         }
@@ -161,10 +165,10 @@ impl FileCursor {
     /// Like [`FileCursor::header`], and also verifies the checksum and the counts.
     pub fn verify<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         pos: u64,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
-        let header = match self.header(b, pos)? {
+        let header = match self.header(fs, pos)? {
             Ok(header) => header,
             Err(fault) => return Ok(Err(fault)),
         };
@@ -173,7 +177,7 @@ impl FileCursor {
         let mut crc = Checksum::new(&header);
         while at < end {
             let want = usize::try_from(end - at).unwrap_or(usize::MAX).min(WINDOW_BYTES);
-            let bytes = self.bytes(b, at, want)?;
+            let bytes = self.bytes(fs, at, want)?;
             let Some(bytes) = bytes.get(..want) else { return Err(Errno::EIO) };
             crc.update(bytes);
             at += want as u64;

@@ -27,7 +27,7 @@ pub(super) struct CutPoint {
 
 /// Finds an unused name for a side file. Kafka does not take it for a segment.
 pub(super) fn side_path<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     at: CutPoint,
 ) -> Result<PathBuf, Errno> {
@@ -35,7 +35,7 @@ pub(super) fn side_path<I: Io>(
     for number in 0..SIDE_FILES_MAX {
         let name = CutFile { base_offset: base.get(), pos, reason, number };
         let path = dir.join(name.to_string());
-        match b.stat(&path) {
+        match fs.stat(&path) {
             Err(Errno::ENOENT) => return Ok(path),
             Err(errno) => return Err(errno),
             Ok(_) => {}
@@ -46,45 +46,45 @@ pub(super) fn side_path<I: Io>(
 
 /// Renames a whole `.log` to a side file, removes its indexes and syncs the directory.
 pub(super) fn cut_segment<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     reason: CutReason,
 ) -> Result<PathBuf, OpenError> {
     let log = path_of(dir, base, FileKind::Log);
-    let side = side_path(b, dir, CutPoint { base, pos: 0, reason })
+    let side = side_path(fs, dir, CutPoint { base, pos: 0, reason })
         .map_err(OpenError::io("setting aside", &log))?;
-    b.rename(&log, &side).map_err(OpenError::io("setting aside", &log))?;
+    fs.rename(&log, &side).map_err(OpenError::io("setting aside", &log))?;
     for kind in [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TxnIndex] {
-        remove_file(b, &path_of(dir, base, kind))?;
+        remove_file(fs, &path_of(dir, base, kind))?;
     }
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     Ok(side)
 }
 
 /// Copies the bytes from `at` to `len` into a synced side file, then truncates the `.log`. The
 /// caller syncs the `.log`. If there is no space for the copy, nothing changes.
 pub(super) fn cut_tail<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     at: CutPoint,
     file: FileId,
     len: u64,
 ) -> Result<PathBuf, OpenError> {
     let log = path_of(dir, at.base, FileKind::Log);
-    let side = side_path(b, dir, at).map_err(OpenError::io("setting aside", &log))?;
-    copy(b, file, at.pos, len, &side).map_err(OpenError::io("writing", &side))?;
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
-    b.truncate(file, at.pos).map_err(OpenError::io("truncating", log))?;
+    let side = side_path(fs, dir, at).map_err(OpenError::io("setting aside", &log))?;
+    copy(fs, file, at.pos, len, &side).map_err(OpenError::io("writing", &side))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    fs.truncate(file, at.pos).map_err(OpenError::io("truncating", log))?;
     Ok(side)
 }
 
 pub(super) fn copy<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     from: FileId,
     pos: u64,
     len: u64,
     side: &Path,
 ) -> Result<(), Errno> {
-    NewFile::write(b, side, |b, into| UnreadableBlocks::default().copy(b, from, pos..len, into))
+    NewFile::write(fs, side, |fs, into| UnreadableBlocks::default().copy(fs, from, pos..len, into))
 }

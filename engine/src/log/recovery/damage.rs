@@ -16,11 +16,11 @@ const BYTES_MAX: usize = 16 << 20;
 
 /// Reads the list. Returns `None` if it is corrupt, which forces a scan of all segments.
 pub(super) fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
 ) -> Result<Option<Vec<DamageRow>>, OpenError> {
     let path = dir.join(FILE_NAME);
-    let bytes = read_derived(b, &path, BYTES_MAX)?;
+    let bytes = read_derived(fs, &path, BYTES_MAX)?;
     Ok(match damage::parse(&bytes.unwrap_or_default()) {
         Ok(rows) => Some(rows),
         Err(error) => {
@@ -32,7 +32,7 @@ pub(super) fn read<I: Io>(
 
 /// Makes the file match the segments. A log without damage has no such file.
 pub(super) fn write<'s, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     stored: Option<&[DamageRow]>,
     segments: impl Iterator<Item = (Offset, &'s [Damage])>,
@@ -41,8 +41,8 @@ pub(super) fn write<'s, I: Io>(
     let path = dir.join(FILE_NAME);
     match stored {
         Some(stored) if stored == rows => Ok(()),
-        _ if rows.is_empty() => remove_file(b, &path),
-        _ => b
+        _ if rows.is_empty() => remove_file(fs, &path),
+        _ => fs
             .replace_file(&path, damage::render(&rows).as_bytes())
             .map_err(OpenError::io("writing", &path)),
     }
@@ -61,7 +61,7 @@ pub(super) fn flushed(rows: &[DamageRow], logs: &[LogFiles]) -> Option<Offset> {
 /// Inspects the listed and the suspect ranges of a segment that is not scanned, and ends at `end`.
 /// A listed range is valid again if the file was restored, or a read error has passed.
 pub(super) fn recheck<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     end: Offset,
@@ -75,7 +75,7 @@ pub(super) fn recheck<I: Io>(
     for bytes in listed.chain(suspects.map(|one| one.bytes.clone())) {
         let inspection =
             Inspection { dir: dir.to_path_buf(), base, end, end_pos, bytes, index: None };
-        let Findings { bytes, damage } = inspection.run(b)?;
+        let Findings { bytes, damage } = inspection.run(fs)?;
         all.replace(&bytes, &damage);
     }
     for row in rows {
@@ -88,12 +88,12 @@ pub(super) fn recheck<I: Io>(
 }
 
 /// Leaves a report for `ringlog repair` if a recovery has failed to read a segment.
-pub(super) fn report_unreadable<I: Io>(b: &mut BlockingFs<'_, I>, error: &OpenError) {
+pub(super) fn report_unreadable<I: Io>(fs: &mut BlockingFs<'_, I>, error: &OpenError) {
     if let OpenError::Io { what: "reading", path, errno: Errno::EIO } = error
         && let Some(suspect) = Suspect::in_file(path, 0..1)
     {
         // A repair of this one partition finds the segment without the report too.
-        let written = NewFile::write(b, &path.with_file_name(suspect.file_name()), |_, _| Ok(()));
-        let _ = written.and_then(|()| b.sync_dir(path.parent().unwrap_or(path)));
+        let written = NewFile::write(fs, &path.with_file_name(suspect.file_name()), |_, _| Ok(()));
+        let _ = written.and_then(|()| fs.sync_dir(path.parent().unwrap_or(path)));
     }
 }

@@ -12,12 +12,12 @@ use crate::log::partition::{Partition, Recovered};
 /// Opens the log in `dir`, and recovers it as far as `params` require. `pool` provides the buffers
 /// for the open log's writes.
 pub fn open<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
     pool: &Pool,
 ) -> Result<(Partition, OpenReport), OpenError> {
-    let (recovered, report) = recover(b, dir, params, ActiveFile::StaysOpen)?;
+    let (recovered, report) = recover(fs, dir, params, ActiveFile::StaysOpen)?;
     Ok((Partition::recovered(recovered, pool.clone()), report))
 }
 
@@ -27,11 +27,11 @@ pub struct DetachedLog(Recovered);
 impl DetachedLog {
     /// Recovers a log as [`open`] does.
     pub fn recover<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         params: &OpenParams,
     ) -> Result<(DetachedLog, OpenReport), OpenError> {
-        let (recovered, report) = recover(b, dir, params, ActiveFile::IsClosed)?;
+        let (recovered, report) = recover(fs, dir, params, ActiveFile::IsClosed)?;
         Ok((DetachedLog(recovered), report))
     }
 

@@ -21,12 +21,12 @@ const BYTES_MAX: usize = 16 << 20;
 
 /// Reads the checkpoint. Returns `None` if it is missing, corrupt or empty.
 pub(super) fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log_bytes: u64,
 ) -> Result<Option<EpochCache>, OpenError> {
     let path = dir.join(FILE_NAME);
-    let bytes = read_derived(b, &path, BYTES_MAX)?;
+    let bytes = read_derived(fs, &path, BYTES_MAX)?;
     Ok(match EpochCache::parse(&bytes.unwrap_or_default()) {
         Ok(epochs) if !epochs.entries().is_empty() => Some(epochs),
         Ok(_) => {
@@ -44,37 +44,37 @@ pub(super) fn read<I: Io>(
 }
 
 pub(super) fn write<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     epochs: &EpochCache,
 ) -> Result<(), OpenError> {
     let path = dir.join(FILE_NAME);
-    b.replace_file(&path, epochs.render().as_bytes()).map_err(OpenError::io("writing", path))
+    fs.replace_file(&path, epochs.render().as_bytes()).map_err(OpenError::io("writing", path))
 }
 
 /// Moves the start of the latest epoch behind batches of the older `epoch` that end at `end`. A log
 /// that was opened without its journal has begun that epoch where the replay has now put them, and
 /// their readers would be told of a truncation.
 pub fn extend_epoch<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     epoch: i32,
     end: i64,
 ) -> Result<(), OpenError> {
     // Recovery deals with a file that cannot be read.
-    let bytes = b.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok().flatten().unwrap_or_default();
+    let bytes = fs.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok().flatten().unwrap_or_default();
     let mut epochs = EpochCache::parse(&bytes).unwrap_or_default();
     let is_early = |one: &EpochStart| (0..one.epoch).contains(&epoch) && one.start_offset < end;
     let Some(latest) = epochs.latest().filter(is_early) else { return Ok(()) };
     epochs.truncate_end(latest.start_offset);
     epochs.assign(epoch, latest.start_offset);
     epochs.assign(latest.epoch, end);
-    write(b, dir, &epochs)
+    write(fs, dir, &epochs)
 }
 
 /// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
 pub(super) fn find_newer<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: &VecDeque<SegmentInit>,
     latest: EpochStart,
@@ -83,7 +83,7 @@ pub(super) fn find_newer<I: Io>(
     tracing::warn!(dir = %path, known, "leader epochs rebuilt: the log has newer ones");
     let (mut found, mut newest) = (Vec::new(), latest.epoch);
     let holding = segments.partition_point(|segment| segment.base.get() <= latest.start_offset);
-    visit_headers(b, dir, segments.range(holding.saturating_sub(1)..), |header| {
+    visit_headers(fs, dir, segments.range(holding.saturating_sub(1)..), |header| {
         if header.leader_epoch > newest {
             newest = header.leader_epoch;
             found.push((newest, header.base_offset));
@@ -96,7 +96,7 @@ pub(super) fn find_newer<I: Io>(
 /// Adds the epochs of batches before the cache's oldest entry. The checkpoint may reflect a new log
 /// start offset that a crash has undone.
 pub(super) fn restore_front<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: &VecDeque<SegmentInit>,
     stored: EpochCache,
@@ -107,7 +107,7 @@ pub(super) fn restore_front<I: Io>(
         return Ok(stored);
     };
     let mut restored = EpochCache::new();
-    visit_headers(b, dir, segments.iter(), |header| {
+    visit_headers(fs, dir, segments.iter(), |header| {
         // Legacy messages have no epoch, so the cache rightly starts after them.
         let is_missing = header.base_offset < oldest.start_offset
             && (0..=oldest.epoch).contains(&header.leader_epoch);
@@ -125,17 +125,17 @@ pub(super) fn restore_front<I: Io>(
 
 /// Passes the batch headers of these segments to `visit`, until it returns false.
 fn visit_headers<'s, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: impl Iterator<Item = &'s SegmentInit>,
     mut visit: impl FnMut(&BatchHeader) -> bool,
 ) -> Result<(), OpenError> {
     for segment in segments.filter(|segment| segment.end.pos > 0) {
         let path = path_of(dir, segment.base, FileKind::Log);
-        let continues = with_file(b, &path, |b, file| {
+        let continues = with_file(fs, &path, |fs, file| {
             let (mut cursor, mut pos) = (FileCursor::for_headers(file, segment.end.pos), 0);
             // At the end of the file, or at damage, continue with the next segment.
-            while let Ok(header) = cursor.header(b, pos)? {
+            while let Ok(header) = cursor.header(fs, pos)? {
                 if !visit(&header) {
                     return Ok(false);
                 }

@@ -49,34 +49,34 @@ impl GapEvidence {
     /// Returns true if a gap before the segment at `base` is not a lost tail.
     pub fn allows_gap_before<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         base: Offset,
     ) -> Result<bool, OpenError> {
-        Ok(self.sealed_to >= Some(base.get()) || self.shows_compaction(b, dir)?)
+        Ok(self.sealed_to >= Some(base.get()) || self.shows_compaction(fs, dir)?)
     }
 
     /// Returns true if an empty first segment belongs to the log. Compaction leaves one to keep the
     /// log start offset where lagging consumers expect it.
     pub fn allows_empty<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         first: &LogFiles,
     ) -> Result<bool, OpenError> {
-        Ok(first.is_indexed() || self.shows_compaction(b, dir)?)
+        Ok(first.is_indexed() || self.shows_compaction(fs, dir)?)
     }
 
     /// Searches a log without indexes and snapshots for traces of compaction, once.
     fn shows_compaction<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
     ) -> Result<bool, OpenError> {
         for log in std::mem::take(&mut self.bare_logs) {
             let path = path_of(dir, log.base, FileKind::Log);
             self.is_compacted = self.is_compacted
-                || has_inner_gap(b, &path, &log).map_err(OpenError::io("reading", &path))?;
+                || has_inner_gap(fs, &path, &log).map_err(OpenError::io("reading", &path))?;
         }
         Ok(self.is_compacted)
     }
@@ -85,14 +85,14 @@ impl GapEvidence {
 /// Returns true if offsets are missing before or inside one of a segment's valid batches. Appends
 /// never skip an offset.
 fn has_inner_gap<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     log: &LogFiles,
 ) -> Result<bool, Errno> {
-    let found = with_file(b, path, |b, file| {
+    let found = with_file(fs, path, |fs, file| {
         let mut cursor = FileCursor::new(file, log.len);
         let (mut pos, mut next) = (0, log.base.get());
-        while let Ok(header) = cursor.verify(b, pos)? {
+        while let Ok(header) = cursor.verify(fs, pos)? {
             // A legacy message has only its last offset.
             let is_thinned = header.records_count <= header.last_offset_delta;
             if !header.is_legacy() && (header.base_offset > next || is_thinned) {

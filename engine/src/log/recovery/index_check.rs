@@ -110,7 +110,7 @@ impl HeaderReader<'_> {
     /// Compares the indexes with the `.log`, and reports the batches' timestamps to `builder`.
     pub fn compare<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         ends: &IndexEnds<'_>,
         builder: &mut IndexBuilder,
     ) -> Result<Result<IndexCheck, IndexMismatch>, Errno> {
@@ -120,13 +120,13 @@ impl HeaderReader<'_> {
         let mut pending = Unconfirmed::new(self.log.base.get(), ends);
         if !is_near && let Some(newest) = pending.newest {
             let until = pending.offset(newest.relative_offset);
-            if let Err(mismatch) = self.walk(b, newest_pos, Some(until), &mut pending, builder)? {
+            if let Err(mismatch) = self.walk(fs, newest_pos, Some(until), &mut pending, builder)? {
                 return Ok(Err(mismatch));
             }
             pending = Unconfirmed { newest: None, ..Unconfirmed::new(self.log.base.get(), ends) };
         }
         let from = if is_near { newest_pos } else { last_pos };
-        let walked = self.walk(b, from, None, &mut pending, builder)?;
+        let walked = self.walk(fs, from, None, &mut pending, builder)?;
         let Unconfirmed { epoch, has_producer, last_plain, .. } = pending;
         let check =
             IndexCheck { is_max_timestamp_verified: is_near, epoch, has_producer, last_plain };
@@ -136,7 +136,7 @@ impl HeaderReader<'_> {
     /// Reads the headers from `pos` to the end of the file, or to the batch that holds `until`.
     fn walk<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         pos: u64,
         until: Option<i64>,
         pending: &mut Unconfirmed,
@@ -150,7 +150,7 @@ impl HeaderReader<'_> {
                 pos = row.end_pos;
                 continue;
             }
-            let header = match self.cursor.header(b, pos)? {
+            let header = match self.cursor.header(fs, pos)? {
                 Ok(header) => header,
                 Err(fault) => return Ok(Err(IndexMismatch::Log { pos, fault })),
             };

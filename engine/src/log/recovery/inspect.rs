@@ -42,21 +42,21 @@ pub struct Findings {
 }
 
 impl Inspection {
-    pub fn run<I: Io>(self, b: &mut BlockingFs<'_, I>) -> Result<Findings, Errno> {
+    pub fn run<I: Io>(self, fs: &mut BlockingFs<'_, I>) -> Result<Findings, Errno> {
         let Inspection { dir, base, end, end_pos, bytes, index } = self;
-        with_file(b, &path_of(&dir, base, FileKind::Log), |b, file| {
+        with_file(fs, &path_of(&dir, base, FileKind::Log), |fs, file| {
             // The page cache may have a good copy of bad bytes, or a failed folio around good ones.
-            b.drop_cache(file)?;
-            b.io.advise_random(file);
+            fs.drop_cache(file)?;
+            fs.io.advise_random(file);
             let unreadable = UnreadableBlocks::at_most(UNREADABLE_BLOCKS_MAX);
             let cursor = FileCursor::tolerant(file, end_pos, unreadable);
             let order = OffsetBounds { base, next_base: Some(end), flushed: end };
             let mut scan = DamageScan::new(&dir, cursor, order);
             scan.hints = scan.hints.with_entries(index);
-            scan.at = scan.hints.batch_before(b, &mut scan.cursor, bytes.start.min(end_pos))?;
+            scan.at = scan.hints.batch_before(fs, &mut scan.cursor, bytes.start.min(end_pos))?;
             let (from, mut damage) = (scan.at.pos, Vec::new());
             while scan.at.pos < bytes.end {
-                match scan.next(b)? {
+                match scan.next(fs)? {
                     Some(ScanItem::Damage(found)) => damage.push(found),
                     Some(ScanItem::Batch { .. }) => {}
                     None => break,
@@ -88,12 +88,12 @@ impl DamageScan {
     }
 
     /// Returns `None` at the end of the file, and at readable bytes that may be a torn tail.
-    pub fn next<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<Option<ScanItem>, Errno> {
+    pub fn next<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Result<Option<ScanItem>, Errno> {
         let (Mark { end: first, pos }, DamageScan { cursor, order, .. }) = (self.at, &mut *self);
         if pos >= cursor.len {
             return Ok(None);
         }
-        let fault = match order.verify(b, cursor, pos, first, false)? {
+        let fault = match order.verify(fs, cursor, pos, first, false)? {
             Ok(header) => {
                 let end = Offset::new(header.next_offset()).expect("it is above the expected one");
                 self.at = Mark { end, pos: pos + header.total_len() as u64 };
@@ -104,9 +104,9 @@ impl DamageScan {
         if first >= order.flushed && !order.is_sealed() && fault != Fault::Unreadable {
             return Ok(None);
         }
-        self.at = match self.hints.next_batch(b, &mut self.cursor, pos, first)? {
+        self.at = match self.hints.next_batch(fs, &mut self.cursor, pos, first)? {
             Some((pos, header)) => {
-                Mark { end: first_offset(b, &mut self.cursor, pos, &header, first)?, pos }
+                Mark { end: first_offset(fs, &mut self.cursor, pos, &header, first)?, pos }
             }
             None => {
                 let end = self.order.next_base.unwrap_or(self.order.flushed);

@@ -33,10 +33,10 @@ impl JournaledRange {
     /// Returns true if the files in `dir` leave no place for the entries.
     pub fn is_displaced<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
     ) -> Result<bool, Errno> {
-        let names = b.list(dir)?;
+        let names = fs.list(dir)?;
         let files = names.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
         let (logs, derived): (Vec<_>, Vec<_>) = files
             .filter(|file| file.state == FileState::Live)
@@ -53,7 +53,7 @@ impl JournaledRange {
         if derived.iter().all(|file| file.offset < self.end) {
             return Ok(false);
         }
-        match b.stat(&dir.join(file_name(self.base, FileKind::Log))) {
+        match fs.stat(&dir.join(file_name(self.base, FileKind::Log))) {
             Err(Errno::ENOENT) => {
                 let index = SegmentFile::live(self.base, FileKind::OffsetIndex);
                 Ok(!derived.contains(&index))
@@ -65,27 +65,27 @@ impl JournaledRange {
     /// Finds an unused name for a side file that takes the entries instead of the segment.
     pub fn side_path<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
     ) -> Result<PathBuf, Errno> {
         let base = Offset::new(self.base).unwrap_or(Offset::ZERO);
-        cut::side_path(b, dir, CutPoint { base, pos: self.pos, reason: CutReason::Order })
+        cut::side_path(fs, dir, CutPoint { base, pos: self.pos, reason: CutReason::Order })
     }
 }
 
 /// Returns true if writing `batches` at `pos` would destroy another valid batch in a segment.
 pub fn overwrites_other_batch<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     pos: u64,
     batches: &[u8],
 ) -> Result<bool, Errno> {
-    let found = with_file(b, path, |b, file| {
+    let found = with_file(fs, path, |fs, file| {
         let mut stored = vec![0; batches.len()];
-        let len = b.read_at(file, pos, &mut stored)?;
+        let len = fs.read_at(file, pos, &mut stored)?;
         let is_as_after_crash = batches.starts_with(&stored[..len])
             || stored.iter().zip(batches).all(|(stored, own)| stored == own || *stored == 0);
-        Ok(!is_as_after_crash && has_other_batch(b, file, pos, batches)?)
+        Ok(!is_as_after_crash && has_other_batch(fs, file, pos, batches)?)
     });
     match found {
         // The replay repairs a missing file or an unreadable block.
@@ -97,17 +97,17 @@ pub fn overwrites_other_batch<I: Io>(
 /// Tells other records from corruption. The walk starts at the front, because a batch may straddle
 /// `from`.
 fn has_other_batch<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     file: FileId,
     from: u64,
     batches: &[u8],
 ) -> Result<bool, Errno> {
-    let mut cursor = FileCursor::new(file, b.len(file)?);
+    let mut cursor = FileCursor::new(file, fs.len(file)?);
     let (mut pos, to) = (0, cursor.len.min(from + batches.len() as u64));
     while pos < to {
-        let Ok(header) = cursor.verify(b, pos)? else {
-            cursor.find_used(b, pos)?;
-            let Some((next, _)) = resync::next_batch(b, &mut cursor, pos, Offset::ZERO)? else {
+        let Ok(header) = cursor.verify(fs, pos)? else {
+            cursor.find_used(fs, pos)?;
+            let Some((next, _)) = resync::next_batch(fs, &mut cursor, pos, Offset::ZERO)? else {
                 break;
             };
             pos = next;

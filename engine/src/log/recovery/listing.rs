@@ -44,49 +44,49 @@ pub(super) struct DirListing {
     pub was_compacting: bool,
 }
 
-fn list<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
-    let entries = b.list(dir).map_err(OpenError::io("listing", dir))?;
+fn list<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
+    let entries = fs.list(dir).map_err(OpenError::io("listing", dir))?;
     let files = entries.iter().filter(|entry| !entry.is_dir);
     Ok(files.filter_map(|entry| SegmentFile::parse(&entry.name)).collect())
 }
 
 /// Returns a listing with only the side files and the reports of damage.
 pub(super) fn side_files<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
 ) -> Result<DirListing, OpenError> {
     let mut listing = DirListing::default();
-    for entry in b.list(dir).map_err(OpenError::io("listing", dir))? {
+    for entry in fs.list(dir).map_err(OpenError::io("listing", dir))? {
         listing.suspects.extend(Suspect::parse(&entry.name));
         // A repair keeps a whole unreadable segment, which would use up the limit for torn tails.
         if CutFile::parse(&entry.name).is_some_and(|cut| cut.reason != CutReason::Unreadable) {
             let path = dir.join(&entry.name);
             listing.side_file_bytes +=
-                b.stat(&path).map_err(OpenError::io("looking at", &path))?.len;
+                fs.stat(&path).map_err(OpenError::io("looking at", &path))?.len;
         }
     }
     Ok(listing)
 }
 
 /// Removes `.deleted` files, completes or undoes an interrupted compaction, and lists the rest.
-pub(super) fn find<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<DirListing, OpenError> {
-    let mut files = list(b, dir)?;
+pub(super) fn find<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<DirListing, OpenError> {
+    let mut files = list(fs, dir)?;
     for file in files.iter().filter(|file| file.state == FileState::Deleted) {
-        remove_file(b, &dir.join(file.to_string()))?;
+        remove_file(fs, &dir.join(file.to_string()))?;
     }
-    let was_compacting = swap::resolve(b, dir, &files)?;
+    let was_compacting = swap::resolve(fs, dir, &files)?;
     if was_compacting {
-        files = list(b, dir)?;
+        files = list(fs, dir)?;
     }
     files.retain(|file| file.state == FileState::Live);
-    let mut listing = DirListing { was_compacting, ..side_files(b, dir)? };
+    let mut listing = DirListing { was_compacting, ..side_files(fs, dir)? };
     let has = |base: i64, kind| files.contains(&SegmentFile::live(base, kind));
     for file in &files {
         let path = dir.join(file.to_string());
         let base = Offset::new(file.offset).unwrap_or(Offset::ZERO);
         match file.kind {
             FileKind::Log => {
-                let stat = b.stat(&path).map_err(OpenError::io("looking at", &path))?;
+                let stat = fs.stat(&path).map_err(OpenError::io("looking at", &path))?;
                 listing.logs.push(LogFiles {
                     base,
                     len: stat.len,

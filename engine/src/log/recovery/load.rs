@@ -63,7 +63,7 @@ impl Entries {
 /// Loads a sealed segment without caching its indexes. Validates their last entries after a clean
 /// shutdown and all entries otherwise, then cross-checks them against the `.log`.
 pub(super) fn sealed<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     next_base: Offset,
@@ -76,9 +76,9 @@ pub(super) fn sealed<I: Io>(
     }
     let entries_max = if params.clean { LAST_ENTRIES } else { usize::MAX };
     let offset_path = path_of(dir, log.base, FileKind::OffsetIndex);
-    let offset = entries::<OFFSET_ENTRY_LEN, I>(b, &offset_path, entries_max)?;
+    let offset = entries::<OFFSET_ENTRY_LEN, I>(fs, &offset_path, entries_max)?;
     let time = path_of(dir, log.base, FileKind::TimeIndex);
-    let time = entries::<TIME_ENTRY_LEN, I>(b, &time, entries_max)?;
+    let time = entries::<TIME_ENTRY_LEN, I>(fs, &time, entries_max)?;
     let (mut offset, time) = match (offset, time) {
         (Ok(offset), Ok(time)) => (offset, time),
         (Err(why), _) | (_, Err(why)) => return Ok(Err(why)),
@@ -90,7 +90,7 @@ pub(super) fn sealed<I: Io>(
         })
     {
         // The newest record is far from the end, so finding its position needs the whole index.
-        match entries::<OFFSET_ENTRY_LEN, I>(b, &offset_path, usize::MAX)? {
+        match entries::<OFFSET_ENTRY_LEN, I>(fs, &offset_path, usize::MAX)? {
             Ok(all) => offset = all,
             Err(why) => return Ok(Err(why)),
         }
@@ -107,7 +107,7 @@ pub(super) fn sealed<I: Io>(
         limits: params.config.index_limits(),
     };
     let mut index = SegmentIndex::on_disk(log.base, &params.config, newest);
-    let check = check_indexes(b, dir, log, Some(next_base), damage, &ends, &mut index);
+    let check = check_indexes(fs, dir, log, Some(next_base), damage, &ends, &mut index);
     let check = match check {
         Ok(Ok(check)) => check,
         Ok(Err(mismatch)) => return Ok(Err(mismatch.into())),
@@ -129,14 +129,14 @@ pub(super) fn sealed<I: Io>(
     };
     let end = Mark { end: next_base, pos: log.len };
     let index = index.with_last_plain(check.last_plain);
-    let mut segment = SegmentInit::sealed(log.base, end, index, b.io.wall_ms());
+    let mut segment = SegmentInit::sealed(log.base, end, index, fs.io.wall_ms());
     segment.is_max_timestamp_verified = check.is_max_timestamp_verified;
     Ok(Ok((segment, check)))
 }
 
 /// Cross-checks a segment's indexes, and reports the last batches' timestamps to `index`.
 fn check_indexes<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     next_base: Option<Offset>,
@@ -144,23 +144,23 @@ fn check_indexes<I: Io>(
     ends: &IndexEnds<'_>,
     index: &mut SegmentIndex,
 ) -> Result<Result<IndexCheck, IndexMismatch>, Errno> {
-    with_file(b, &path_of(dir, log.base, FileKind::Log), |b, file| {
+    with_file(fs, &path_of(dir, log.base, FileKind::Log), |fs, file| {
         let cursor = FileCursor::for_headers(file, log.len);
-        HeaderReader { cursor, log, next_base, damage }.compare(b, ends, index.builder_mut())
+        HeaderReader { cursor, log, next_base, damage }.compare(fs, ends, index.builder_mut())
     })
 }
 
 /// Reads up to `entries_max` trailing entries of an index file.
 fn entries<const N: usize, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     entries_max: usize,
 ) -> Result<Result<Entries, ScanReason>, Errno> {
-    let read = with_file(b, path, |b, file| {
-        let len = b.len(file)?;
+    let read = with_file(fs, path, |fs, file| {
+        let len = fs.len(file)?;
         let want = len.min(INDEX_BYTES_MAX.min(entries_max.saturating_mul(N)) as u64);
         let mut bytes = vec![0; want as usize];
-        let read = b.read_at(file, len - want, &mut bytes)?;
+        let read = fs.read_at(file, len - want, &mut bytes)?;
         bytes.truncate(read);
         Ok((len, bytes))
     });
@@ -188,7 +188,7 @@ pub(super) struct ActiveSegment {
 /// Loads the active segment, verifying only the batches from its last index entry on. Fails if the
 /// indexes or that tail are not as a clean shutdown leaves them.
 pub(super) fn active<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
     cursor: &mut FileCursor,
@@ -196,7 +196,7 @@ pub(super) fn active<I: Io>(
     params: &OpenParams,
 ) -> Result<Result<ActiveSegment, ScanReason>, Errno> {
     let config = &params.config;
-    let mut read = |kind| b.read_file(&path_of(dir, log.base, kind), INDEX_BYTES_MAX);
+    let mut read = |kind| fs.read_file(&path_of(dir, log.base, kind), INDEX_BYTES_MAX);
     let (offset, time) = match (read(FileKind::OffsetIndex), read(FileKind::TimeIndex)) {
         (Err(Errno::EIO), _) | (_, Err(Errno::EIO)) => return Ok(Err(ScanReason::Unreadable)),
         (offset, time) => (offset?, time?),
@@ -214,7 +214,7 @@ pub(super) fn active<I: Io>(
         limits: config.index_limits(),
     };
     let mut scratch = SegmentIndex::empty(log.base, config);
-    let check = match check_indexes(b, dir, log, None, damage, &ends, &mut scratch)? {
+    let check = match check_indexes(fs, dir, log, None, damage, &ends, &mut scratch)? {
         Ok(check) => check,
         Err(mismatch) => return Ok(Err(mismatch.into())),
     };
@@ -223,7 +223,7 @@ pub(super) fn active<I: Io>(
     let from = last.map_or(0, |entry| u64::from(entry.pos));
     let mut end = Mark { end: log.base, pos: from };
     while end.pos < log.len {
-        let Ok(header) = cursor.verify(b, end.pos)? else { return Ok(Err(ScanReason::Tail)) };
+        let Ok(header) = cursor.verify(fs, end.pos)? else { return Ok(Err(ScanReason::Tail)) };
         let next = Offset::new(header.next_offset()).filter(|next| *next > end.end);
         let is_indexed = index::relative_offset(log.base.get(), header.last_offset()).is_some();
         let Some(next) = next.filter(|_| is_indexed && header.base_offset >= end.end.get()) else {
@@ -244,7 +244,7 @@ pub(super) fn active<I: Io>(
     }
     let first = match log.len {
         0 => None,
-        _ => cursor.header(b, 0)?.ok().map(|header| header.max_timestamp),
+        _ => cursor.header(fs, 0)?.ok().map(|header| header.max_timestamp),
     };
     let index = SegmentIndex::held(builder, offset, time).with_last_plain(check.last_plain);
     Ok(Ok(ActiveSegment { end, index, first_timestamp: first.filter(|time| *time >= 0), check }))

@@ -274,11 +274,11 @@ fn advice(what: &str, path: &Path, errno: Errno) -> String {
 
 /// Reads a file that can be rebuilt. An unreadable one is logged, and counts as corrupt.
 fn read_derived<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     bytes_max: usize,
 ) -> Result<Option<Vec<u8>>, OpenError> {
-    match b.read_file(path, bytes_max) {
+    match fs.read_file(path, bytes_max) {
         Err(Errno::EIO) => {
             tracing::warn!(path = %path.display(), "unreadable, and rebuilt from the log");
             Ok(Some(UNREADABLE_FILE.to_vec()))
@@ -292,8 +292,8 @@ fn path_of(dir: &Path, base: Offset, kind: FileKind) -> PathBuf {
 }
 
 /// Unlinks a file that may already be gone.
-fn remove_file<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), OpenError> {
-    match b.unlink(path) {
+fn remove_file<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), OpenError> {
+    match fs.unlink(path) {
         Ok(()) | Err(Errno::ENOENT) => Ok(()),
         Err(errno) => Err(OpenError::io("removing", path)(errno)),
     }
@@ -301,12 +301,12 @@ fn remove_file<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> Result<(), Open
 
 /// Opens a file for reading, runs `read` on it, and closes it whatever the result.
 fn with_file<'a, I: Io, T>(
-    b: &mut BlockingFs<'a, I>,
+    fs: &mut BlockingFs<'a, I>,
     path: &Path,
     read: impl FnOnce(&mut BlockingFs<'a, I>, FileId) -> Result<T, Errno>,
 ) -> Result<T, Errno> {
-    let file = b.open(path, OpenHow::default())?;
-    let result = read(b, file);
-    b.close(file)?;
+    let file = fs.open(path, OpenHow::default())?;
+    let result = read(fs, file);
+    fs.close(file)?;
     result
 }

@@ -39,17 +39,17 @@ pub(super) enum ActiveFile {
 }
 
 pub(super) fn recover<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     params: &OpenParams,
     active_file: ActiveFile,
 ) -> Result<(Recovered, OpenReport), OpenError> {
-    let (started, wall) = (b.io.now(), b.io.wall_ms());
-    let (mut listing, config) = (listing::find(b, dir)?, &params.config);
-    let (remote, params) = SavedRemote::load(b, dir, params, &mut listing)?;
+    let (started, wall) = (fs.io.now(), fs.io.wall_ms());
+    let (mut listing, config) = (listing::find(fs, dir)?, &params.config);
+    let (remote, params) = SavedRemote::load(fs, dir, params, &mut listing)?;
     let mut recovery = Recovery {
-        aborted: aborted::AbortedCheck::load(b, dir)?,
-        b,
+        aborted: aborted::AbortedCheck::load(fs, dir)?,
+        fs,
         dir,
         report: OpenReport::default(),
         wall,
@@ -73,16 +73,16 @@ pub(super) fn recover<I: Io>(
         params,
     };
     let recovered = recovery.run(listing, active_file);
-    let recovered = recovered.inspect_err(|error| damage::report_unreadable(recovery.b, error))?;
+    let recovered = recovered.inspect_err(|error| damage::report_unreadable(recovery.fs, error))?;
     let mut report = recovery.report;
     report.segments = recovered.segments.len();
-    report.took = b.io.now().since(started);
+    report.took = fs.io.now().since(started);
     report.log(dir);
     Ok((recovered, report))
 }
 
 struct Recovery<'b, 'a, I: Io> {
-    b: &'b mut BlockingFs<'a, I>,
+    fs: &'b mut BlockingFs<'a, I>,
     dir: &'b Path,
     params: OpenParams,
     report: OpenReport,
@@ -128,11 +128,11 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<Recovered, OpenError> {
         self.cut_stray_files(&mut listing)?;
         self.below = self.take_below_start(&mut listing);
-        let orphans = missing::orphaned_indexes(self.b, self.dir, &listing)?;
+        let orphans = missing::orphaned_indexes(self.fs, self.dir, &listing)?;
         self.side_file_bytes = listing.side_file_bytes;
         self.report.log_bytes = listing.logs.iter().map(|log| log.len).sum();
-        self.damage = damage::read(self.b, self.dir)?;
-        let stored = epochs::read(self.b, self.dir, self.report.log_bytes)?;
+        self.damage = damage::read(self.fs, self.dir)?;
+        let stored = epochs::read(self.fs, self.dir, self.report.log_bytes)?;
         let point = self.params.recovery_point.unwrap_or(Offset::ZERO);
         let listed = self.damage.as_deref().unwrap_or_default();
         self.flushed = damage::flushed(listed, &listing.logs).map_or(point, |end| end.max(point));
@@ -170,7 +170,7 @@ impl<I: Io> Recovery<'_, '_, I> {
     fn find_missing_epochs(&mut self, stored: Option<&EpochCache>) -> Result<(), OpenError> {
         let Some(latest) = stored.and_then(EpochCache::latest) else { return Ok(()) };
         if self.epoch_trusted > latest.epoch {
-            self.epochs.extend(epochs::find_newer(self.b, self.dir, &self.segments, latest)?);
+            self.epochs.extend(epochs::find_newer(self.fs, self.dir, &self.segments, latest)?);
             self.epochs.sort_unstable();
         }
         Ok(())
@@ -208,7 +208,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             tracing::info!(path = %path.display(), "removed: before the log start");
             // Snapshots may still be needed: `drop_stray` decides that.
             for kind in FileKind::ALL.into_iter().filter(|kind| *kind != FileKind::Snapshot) {
-                remove_file(self.b, &path_of(self.dir, log.base, kind))?;
+                remove_file(self.fs, &path_of(self.dir, log.base, kind))?;
             }
         }
         Ok(())
@@ -223,9 +223,9 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<bool, OpenError> {
         let log = &listing.logs[at];
         self.close_last()?;
-        let (aborted, rows) = (self.aborted.read(self.b, self.dir, log)?, self.damage_of(log));
+        let (aborted, rows) = (self.aborted.read(self.fs, self.dir, log)?, self.damage_of(log));
         let (params, suspects) = (&self.params, &mut self.suspects);
-        let loaded = load::sealed(self.b, self.dir, log, next, params, &rows, suspects);
+        let loaded = load::sealed(self.fs, self.dir, log, next, params, &rows, suspects);
         let path = path_of(self.dir, log.base, FileKind::OffsetIndex);
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, check)), Some(aborted)) => {
@@ -261,7 +261,7 @@ impl<I: Io> Recovery<'_, '_, I> {
     fn recheck_damage(&mut self, log: &LogFiles, end: Offset) -> Result<Vec<Damage>, OpenError> {
         let path = path_of(self.dir, log.base, FileKind::Log);
         let rows = self.damage_of(log);
-        let ranges = damage::recheck(self.b, self.dir, log, end, &rows, &self.suspects);
+        let ranges = damage::recheck(self.fs, self.dir, log, end, &rows, &self.suspects);
         let ranges = ranges.map_err(OpenError::io("reading", &path))?;
         self.report.damage.extend(ranges.iter().map(|damage| DamagedFile {
             path: path.clone(),
@@ -273,18 +273,18 @@ impl<I: Io> Recovery<'_, '_, I> {
 
     /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
     fn load_active(&mut self, log: &LogFiles) -> Result<bool, OpenError> {
-        let aborted = self.aborted.read(self.b, self.dir, log)?;
+        let aborted = self.aborted.read(self.fs, self.dir, log)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
         let mut cursor = FileCursor::tolerant(file, log.len, UnreadableBlocks::default());
         let rows = self.damage_of(log);
-        let loaded = load::active(self.b, self.dir, log, &mut cursor, &rows, &self.params);
+        let loaded = load::active(self.fs, self.dir, log, &mut cursor, &rows, &self.params);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
         let is_only_sparse =
             aborted.is_some() && loaded.as_ref().is_err_and(ScanReason::is_only_sparse);
         let (Ok(active), Some(aborted)) = (loaded, aborted) else {
-            self.b.close(file).map_err(OpenError::io("closing", &path))?;
+            self.fs.close(file).map_err(OpenError::io("closing", &path))?;
             if !is_only_sparse {
                 tracing::error!(path = %path.display(), "invalid after a clean shutdown: scanning");
                 // With a recovery point, `note_shrunk` finds out whether records are lost.
@@ -311,7 +311,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let Some(last) = self.segments.back_mut() else { return Ok(()) };
         if let Some(file) = last.file.take() {
             let path = path_of(self.dir, last.base, FileKind::Log);
-            self.b.close(file).map_err(OpenError::io("closing", path))?;
+            self.fs.close(file).map_err(OpenError::io("closing", path))?;
         }
         Ok(())
     }
@@ -322,14 +322,14 @@ impl<I: Io> Recovery<'_, '_, I> {
         let Some(last) = self.segments.back() else { return Ok(()) };
         if let Some(file) = last.file {
             let path = path_of(self.dir, last.base, FileKind::Log);
-            self.b.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
+            self.fs.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
         }
         self.close_last()
     }
 
     fn open_log(&mut self, path: &Path) -> Result<FileId, OpenError> {
         let how = OpenHow { write: true, ..OpenHow::default() };
-        self.b.open(path, how).map_err(OpenError::io("opening", path))
+        self.fs.open(path, how).map_err(OpenError::io("opening", path))
     }
 
     /// Scans a segment, cuts its torn tail and syncs it. Returns false if the log ends here.
@@ -345,7 +345,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             return Ok(false);
         }
         self.scanned = true;
-        self.producers.replay_to(self.b, self.dir, &self.segments, log.base)?;
+        self.producers.replay_to(self.fs, self.dir, &self.segments, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;
@@ -358,23 +358,23 @@ impl<I: Io> Recovery<'_, '_, I> {
         }
         if scanned.has_unused_space && !self.report.read_only {
             self.report.ready_bytes += cursor.len - scanned.end.pos;
-            let cut = self.b.truncate(file, scanned.end.pos);
+            let cut = self.fs.truncate(file, scanned.end.pos);
             cut.map_err(OpenError::io("truncating", &path))?;
         }
         if let Some(fault) = scanned.torn {
             self.cut_tail(log.base, &cursor, scanned.end, fault)?;
         }
         // Blocks that read as zeros may complete a valid batch, which fetches must then read too.
-        self.b.rewrite_lost(file, scanned.end.pos).map_err(OpenError::io("writing", &path))?;
+        self.fs.rewrite_lost(file, scanned.end.pos).map_err(OpenError::io("writing", &path))?;
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
-        self.b.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
+        self.fs.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
         let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
         let (offsets, found) = (log.base..scanned.end.end, &mut scanned.aborted);
         let restored =
-            self.aborted.restore(self.b, self.dir, offsets, found, is_damaged, read_only);
+            self.aborted.restore(self.fs, self.dir, offsets, found, is_damaged, read_only);
         self.unless_full(restored)?;
         if let Some(next) = self.next_base.filter(|_| !is_damaged && scanned.torn.is_none()) {
-            self.producers.end_compacted_transactions(self.b, self.dir, next)?;
+            self.producers.end_compacted_transactions(self.fs, self.dir, next)?;
         }
         self.push_scanned(log, file, &path, scanned);
         Ok(!ends_log)
@@ -392,7 +392,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             return Ok(Some(Fault::OffsetBack { expected: end, found: log.base.get() }));
         }
         let is_lost_tail = log.base > end.max(flushed)
-            && !self.gaps.allows_gap_before(self.b, self.dir, log.base)?;
+            && !self.gaps.allows_gap_before(self.fs, self.dir, log.base)?;
         Ok(is_lost_tail.then_some(Fault::Gap { end }))
     }
 
@@ -405,12 +405,12 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<(FileCursor, ScanResult), OpenError> {
         // After a failed `fdatasync`, the page cache may hold bytes that the disk lacks, so the
         // scan must bypass it. `POSIX_FADV_DONTNEED` only drops clean pages, hence the sync first.
-        self.b.fdatasync(file).map_err(OpenError::io("flushing", path))?;
-        self.b.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
+        self.fs.fdatasync(file).map_err(OpenError::io("flushing", path))?;
+        self.fs.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
         let mut cursor = FileCursor::tolerant(file, log.len, UnreadableBlocks::default());
         let index = path_of(self.dir, log.base, FileKind::OffsetIndex);
         let known = ScanInput { order, damage: self.damage_of(log), index };
-        let scanned = scan(self.b, &mut cursor, &known, &self.params, &mut self.producers);
+        let scanned = scan(self.fs, &mut cursor, &known, &self.params, &mut self.producers);
         if let Some(pos) = cursor.first_unreadable(0..log.len) {
             tracing::error!(path = %path.display(), pos, "the drive cannot read this block");
         }
@@ -462,7 +462,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         }
         let log = logs.iter().rfind(|log| log.base == segment.base);
         let (log, damage) = (log.expect("segments are made of files"), &segment.damage);
-        let lost = missing::missing_after(self.b, self.dir, log, damage, after.base, orphans)?;
+        let lost = missing::missing_after(self.fs, self.dir, log, damage, after.base, orphans)?;
         let Some((first, next)) = lost else { return Ok(()) };
         segment.missing_after = lost;
         let damage = Damage { pos: 0, end_pos: 0, first, next, reason: Fault::Missing.reason() };
@@ -504,7 +504,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let how = OpenHow { write: true, create: true, exclusive, ..OpenHow::default() };
         let mut segment = SegmentInit::empty(base, &self.params.config, self.wall);
         if !self.report.read_only {
-            let created = self.b.open(&path, how).map_err(OpenError::io("creating", path));
+            let created = self.fs.open(&path, how).map_err(OpenError::io("creating", path));
             segment.file = self.unless_full(created)?;
             segment.is_file_missing = segment.file.is_none();
         }
@@ -515,19 +515,19 @@ impl<I: Io> Recovery<'_, '_, I> {
     /// Replays the producer state to the log's end, and writes the snapshots that Kafka would.
     fn restore_producers(&mut self) -> Result<(), OpenError> {
         let end = self.end().unwrap_or(Offset::ZERO);
-        let (b, dir) = (&mut *self.b, self.dir);
+        let (fs, dir) = (&mut *self.fs, self.dir);
         let keeps_none = !self.producers.has_snapshots() && !self.has_producers;
         if !self.scanned && self.params.clean && keeps_none {
             // After a clean shutdown without snapshots, there is no producer state to replay.
             self.producers.skip_to(end);
             for segment in self.segments.range(self.segments.len().saturating_sub(2)..) {
-                self.producers.write(b, dir, segment.base)?;
+                self.producers.write(fs, dir, segment.base)?;
             }
         }
-        self.producers.replay_to(b, dir, &self.segments, end)?;
-        self.producers.drop_stray(b, dir, &self.segments, end)?;
+        self.producers.replay_to(fs, dir, &self.segments, end)?;
+        self.producers.drop_stray(fs, dir, &self.segments, end)?;
         if !self.report.read_only {
-            self.producers.write(b, dir, end)?;
+            self.producers.write(fs, dir, end)?;
         }
         Ok(())
     }
@@ -544,7 +544,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let first = self.remote.first_base(self.params.log_start, first);
         let log_start = self.params.log_start.unwrap_or(first).clamp(first, end);
         let before = self.remote.with_older_epochs(stored.as_ref());
-        let before = epochs::restore_front(self.b, self.dir, &self.segments, before, log_start)?;
+        let before = epochs::restore_front(self.fs, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
         let (cache, epoch) = epochs::reconcile(
             before,
@@ -554,21 +554,21 @@ impl<I: Io> Recovery<'_, '_, I> {
             self.leader,
         );
         if !self.report.read_only && stored.as_ref() != Some(&cache) {
-            let written = epochs::write(self.b, self.dir, &cache);
+            let written = epochs::write(self.fs, self.dir, &cache);
             self.unless_full(written)?;
         }
         if !self.report.read_only {
             let found = self.segments.iter().map(|segment| (segment.base, &segment.damage[..]));
-            let written = damage::write(self.b, self.dir, self.damage.as_deref(), found);
+            let written = damage::write(self.fs, self.dir, self.damage.as_deref(), found);
             if self.unless_full(written)?.is_some() {
                 let mut reports = self.suspects.iter().map(|one| self.dir.join(one.file_name()));
-                reports.try_for_each(|path| remove_file(self.b, &path))?;
+                reports.try_for_each(|path| remove_file(self.fs, &path))?;
             }
         }
         if self.needs_new_epoch && latest.is_some_and(|latest| epoch > latest) {
             self.report.epoch_rose = Some(epoch);
         }
-        self.b.sync_dir(self.dir).map_err(OpenError::io("syncing", self.dir))?;
+        self.fs.sync_dir(self.dir).map_err(OpenError::io("syncing", self.dir))?;
         if self.params.config.direct {
             self.drop_active_from_cache()?;
         } else if active_file == ActiveFile::IsClosed {

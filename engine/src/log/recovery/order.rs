@@ -37,15 +37,15 @@ impl OffsetBounds {
     /// offsets is less suspicious.
     pub fn verify<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         expected: Offset,
         after_damage: bool,
     ) -> Result<Result<BatchHeader, Fault>, Errno> {
-        let counted = cursor.verify(b, pos)?.and_then(|header| self.counts(&header, expected));
+        let counted = cursor.verify(fs, pos)?.and_then(|header| self.counts(&header, expected));
         let Ok(header) = counted else { return Ok(counted) };
-        Ok(match self.find_contradiction(b, cursor, pos, &header, expected, after_damage)? {
+        Ok(match self.find_contradiction(fs, cursor, pos, &header, expected, after_damage)? {
             Some(next) => Err(Fault::OffsetAhead { last: header.last_offset(), next }),
             None => Ok(header),
         })
@@ -54,7 +54,7 @@ impl OffsetBounds {
     /// Returns the batch at `pos` if it is valid and may follow damage that starts at `next`.
     fn verify_after_damage<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,
@@ -62,7 +62,7 @@ impl OffsetBounds {
         if pos >= cursor.len {
             return Ok(None);
         }
-        Ok(self.verify(b, cursor, pos, next, true)?.ok())
+        Ok(self.verify(fs, cursor, pos, next, true)?.ok())
     }
 
     /// Checks that a batch does not start below `expected` and fits the index's 31-bit range. Old
@@ -91,7 +91,7 @@ impl OffsetBounds {
     /// Returns the base offset of a later valid batch that contradicts it.
     fn find_contradiction<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
@@ -113,22 +113,22 @@ impl OffsetBounds {
             if at >= cursor.len {
                 break;
             }
-            let next = match cursor.header(b, at)? {
+            let next = match cursor.header(fs, at)? {
                 Ok(next) => next,
                 Err(_) if only_adjacent => break,
-                Err(_) => return find_lower_offset(b, cursor, at, expected, end, is_past_flushed),
+                Err(_) => return find_lower_offset(fs, cursor, at, expected, end, is_past_flushed),
             };
             let goes_back = (expected.get()..end).contains(&next.base_offset);
             let may_follow = goes_back || index::relative_offset(end, next.base_offset).is_some();
             // A large batch with plausible offsets is not verified here, to avoid reading it twice.
             let is_read = next.total_len() <= WINDOW_BYTES || goes_back;
-            let is_valid = may_follow && (!is_read || cursor.verify(b, at)?.is_ok());
+            let is_valid = may_follow && (!is_read || cursor.verify(fs, at)?.is_ok());
             if is_valid && goes_back {
                 return Ok(Some(next.base_offset));
             } else if is_valid && !is_past_flushed {
                 break;
             } else if !is_valid && !only_adjacent {
-                return find_lower_offset(b, cursor, at, expected, end, is_past_flushed);
+                return find_lower_offset(fs, cursor, at, expected, end, is_past_flushed);
             }
             at += next.total_len() as u64;
         }
@@ -150,7 +150,7 @@ pub(super) fn is_shifted(header: &BatchHeader, expected: Offset, recovery_point:
 /// starts in `expected..end`. Searches the rest of the file if `all`, or else up to the next valid
 /// batch.
 fn find_lower_offset<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     expected: Offset,
@@ -158,11 +158,11 @@ fn find_lower_offset<I: Io>(
     all: bool,
 ) -> Result<Option<i64>, Errno> {
     // Exclude the preallocated zeros, which would take long to search.
-    cursor.find_used(b, pos)?;
+    cursor.find_used(fs, pos)?;
     let found = if all {
-        resync::batch_between(b, cursor, pos, expected.get()..end)?
+        resync::batch_between(fs, cursor, pos, expected.get()..end)?
     } else {
-        resync::next_batch(b, cursor, pos, expected)?
+        resync::next_batch(fs, cursor, pos, expected)?
     };
     Ok(found.map(|(_, next)| next.base_offset).filter(|next| *next < end))
 }
@@ -186,26 +186,26 @@ impl IndexHints {
         IndexHints { entries, ..self }
     }
 
-    fn entries<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> &[u8] {
+    fn entries<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> &[u8] {
         // An unreadable index yields no hints, and is rebuilt anyway.
-        let read = || b.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
+        let read = || fs.read_file(&self.path, INDEX_BYTES_MAX).ok().flatten().unwrap_or_default();
         self.entries.get_or_insert_with(read)
     }
 
     /// Finds a valid batch before `pos` that matches its entry, or else the start of the segment.
     pub fn batch_before<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
     ) -> Result<Mark, Errno> {
         let base = self.order.base;
         let before =
-            index::offset_entries(self.entries(b)).rev().filter(|it| u64::from(it.pos) < pos);
+            index::offset_entries(self.entries(fs)).rev().filter(|it| u64::from(it.pos) < pos);
         for entry in before.take(HINTS_MAX) {
             let (pos, last) =
                 (u64::from(entry.pos), base.checked_add(entry.relative_offset.into()));
-            if let Ok(header) = cursor.verify(b, pos)?
+            if let Ok(header) = cursor.verify(fs, pos)?
                 && Offset::new(header.last_offset()) == last
                 && let Some(end) = Offset::new(header.base_offset)
             {
@@ -220,43 +220,43 @@ impl IndexHints {
     /// would lose all later batches with lower offsets.
     pub fn next_batch<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
         let order = self.order;
-        let check = |b: &mut BlockingFs<'_, I>, cursor: &mut FileCursor, pos: u64| {
-            order.verify_after_damage(b, cursor, pos, next)
+        let check = |fs: &mut BlockingFs<'_, I>, cursor: &mut FileCursor, pos: u64| {
+            order.verify_after_damage(fs, cursor, pos, next)
         };
-        if let Some(found) = resync::adjacent(b, cursor, pos, check)? {
+        if let Some(found) = resync::adjacent(fs, cursor, pos, check)? {
             return Ok(Some(found));
         }
-        let indexed = self.next_indexed(b, cursor, pos, next)?;
+        let indexed = self.next_indexed(fs, cursor, pos, next)?;
         let (end_pos, end) = match &indexed {
             Some((at, header)) => (*at, header.base_offset),
             None => (cursor.used_len(), i64::MAX),
         };
         let range = resync::SearchRange { bytes: pos + 1..end_pos, offsets: next.get()..end };
-        Ok(resync::search(b, cursor, &range, check)?.or(indexed))
+        Ok(resync::search(fs, cursor, &range, check)?.or(indexed))
     }
 
     /// The first indexed batch after `pos` that is valid and matches its entry.
     fn next_indexed<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
         let order = self.order;
-        let entries = self.entries(b);
+        let entries = self.entries(fs);
         let after = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
         for entry in after.take(HINTS_MAX) {
             let at = u64::from(entry.pos);
             let last = order.base.get().saturating_add(i64::from(entry.relative_offset));
             // Kafka may index several batches of one append with a single entry.
-            let found = order.verify_after_damage(b, cursor, at, next)?;
+            let found = order.verify_after_damage(fs, cursor, at, next)?;
             if let Some(header) = found.filter(|header| header.last_offset() <= last) {
                 return Ok(Some((at, header)));
             }

@@ -16,9 +16,9 @@ use crate::types::Offset;
 
 /// Reads the saved manifest. A damaged one is an error: without it the log would start at its first
 /// local segment, and the next commit would delete all that is older.
-fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<SavedManifest>, OpenError> {
+fn read<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<SavedManifest>, OpenError> {
     let path = dir.join(SAVED_MANIFEST_FILE);
-    let bytes = b.read_file(&path, DOCUMENT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
+    let bytes = fs.read_file(&path, DOCUMENT_BYTES_MAX).map_err(OpenError::io("reading", &path))?;
     let parsed = bytes.map(|bytes| SavedManifest::parse(&bytes)).transpose();
     parsed.map_err(|error| OpenError::Manifest { path, why: error.to_string() })
 }
@@ -26,15 +26,15 @@ fn read<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path) -> Result<Option<SavedMani
 /// Returns the URL of the store if it alone has some of this log's records. `log_start` is the
 /// checkpointed log start offset.
 pub fn store_with_evicted<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log_start: Option<Offset>,
 ) -> Result<Option<String>, OpenError> {
-    let Some(saved) = read(b, dir)? else { return Ok(None) };
+    let Some(saved) = read(fs, dir)? else { return Ok(None) };
     let start = saved.log_start(log_start.map(Offset::get));
     let SavedManifest { url, manifest, .. } = saved;
     let Some(oldest) = manifest.segments_between(start, i64::MAX).first() else { return Ok(None) };
-    let entries = b.list(dir).map_err(OpenError::io("listing", dir))?;
+    let entries = fs.list(dir).map_err(OpenError::io("listing", dir))?;
     let files = entries.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
     let mut logs = files.filter(|file| file.kind == FileKind::Log);
     let first = oldest.base.max(start);
@@ -50,12 +50,12 @@ impl SavedRemote {
     /// Reads the manifest, and returns it with the parameters that follow from it. Takes the
     /// `.txnindex` files of evicted segments off the listing's orphans.
     pub fn load<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         params: &OpenParams,
         listing: &mut DirListing,
     ) -> Result<(SavedRemote, OpenParams), OpenError> {
-        let Some(saved) = read(b, dir)? else {
+        let Some(saved) = read(fs, dir)? else {
             return Ok((SavedRemote(None), params.clone()));
         };
         let start = offset(saved.log_start(params.log_start.map(Offset::get)));

@@ -31,44 +31,45 @@ pub(super) struct SearchRange {
 
 /// The first valid batch after `pos` whose base offset is at least `next`.
 pub(super) fn next_batch<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    if let Some(found) = adjacent(b, cursor, pos, |b, cursor, at| valid_at(b, cursor, at, next))? {
+    if let Some(found) = adjacent(fs, cursor, pos, |fs, cursor, at| valid_at(fs, cursor, at, next))?
+    {
         return Ok(Some(found));
     }
-    batch_between(b, cursor, pos + 1, next.get()..i64::MAX)
+    batch_between(fs, cursor, pos + 1, next.get()..i64::MAX)
 }
 
 /// The first valid batch from `pos` on that lies within `offsets`.
 pub(super) fn batch_between<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     offsets: Range<i64>,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let next = Offset::new(offsets.start).unwrap_or_default();
     let range = SearchRange { bytes: pos..cursor.used_len(), offsets };
-    search(b, cursor, &range, |b, cursor, at| valid_at(b, cursor, at, next))
+    search(fs, cursor, &range, |fs, cursor, at| valid_at(fs, cursor, at, next))
 }
 
 /// Tries the position right after the invalid batch, whose length is usually intact.
 pub(super) fn adjacent<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     check: impl Fn(&mut BlockingFs<'_, I>, &mut FileCursor, u64) -> Checked,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
-    let Ok(header) = cursor.header(b, pos)? else { return Ok(None) };
+    let Ok(header) = cursor.header(fs, pos)? else { return Ok(None) };
     let after = pos + header.total_len() as u64;
-    Ok(check(b, cursor, after)?.map(|found| (after, found)))
+    Ok(check(fs, cursor, after)?.map(|found| (after, found)))
 }
 
 /// Searches byte by byte for a batch that `check` accepts.
 pub(super) fn search<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     range: &SearchRange,
     check: impl Fn(&mut BlockingFs<'_, I>, &mut FileCursor, u64) -> Checked,
@@ -76,11 +77,11 @@ pub(super) fn search<I: Io>(
     let mut effort = cursor.len.saturating_mul(EFFORT);
     let mut at = range.bytes.start;
     while at + STORED_LEN_MIN as u64 <= range.bytes.end {
-        let Some((candidate, header)) = candidate(b, cursor, at, range)? else {
+        let Some((candidate, header)) = candidate(fs, cursor, at, range)? else {
             at += (STEP_BYTES - HEADER_LEN + 1) as u64;
             continue;
         };
-        if let Some(found) = check(b, cursor, candidate)? {
+        if let Some(found) = check(fs, cursor, candidate)? {
             return Ok(Some((candidate, found)));
         }
         effort = effort.saturating_sub(header.total_len() as u64);
@@ -94,13 +95,13 @@ pub(super) fn search<I: Io>(
 
 /// Finds the first plausible header in one step of the search.
 fn candidate<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     at: u64,
     range: &SearchRange,
 ) -> Result<Option<(u64, BatchHeader)>, Errno> {
     let (len, newest) = (cursor.len, cursor.newest_magic);
-    let bytes = cursor.bytes(b, at, STEP_BYTES)?;
+    let bytes = cursor.bytes(fs, at, STEP_BYTES)?;
     let bytes = bytes.get(..STEP_BYTES).unwrap_or(bytes);
     // A header that crosses the step's end is left to the next step, unless the file ends here.
     let ends = at + bytes.len() as u64 == len;
@@ -121,17 +122,17 @@ fn candidate<I: Io>(
 /// Returns true if the batch at `pos` claims to end beyond the file, but its checksum matches at an
 /// earlier end. The file was not shortened then: the length is damaged, which no checksum covers.
 pub(super) fn is_whole_despite_length<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
 ) -> Result<bool, Errno> {
-    let Ok(header) = stored::parse_header(cursor.bytes(b, pos, HEADER_LEN)?) else {
+    let Ok(header) = stored::parse_header(cursor.bytes(fs, pos, HEADER_LEN)?) else {
         return Ok(false);
     };
     let covered = pos + Checksum::from(&header) as u64..cursor.len.min(pos + UNKNOWN_LENGTH_MAX);
     let mut crc = Checksum::new(&header);
     for at in covered.step_by(STEP_BYTES) {
-        for byte in cursor.bytes(b, at, STEP_BYTES)?.iter().take(STEP_BYTES) {
+        for byte in cursor.bytes(fs, at, STEP_BYTES)?.iter().take(STEP_BYTES) {
             crc.update(&[*byte]);
             if crc.value() == header.crc {
                 return Ok(true);
@@ -144,7 +145,7 @@ pub(super) fn is_whole_despite_length<I: Io>(
 /// The first offset of a valid batch after damage. The header of a compressed legacy message set
 /// has only its last offset, so the set is decompressed.
 pub(super) fn first_offset<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     header: &BatchHeader,
@@ -155,7 +156,7 @@ pub(super) fn first_offset<I: Io>(
     if !header.is_legacy() || len > WINDOW_BYTES {
         return Ok(base);
     }
-    let bytes = cursor.bytes(b, pos, len)?.get(..len).unwrap_or_default();
+    let bytes = cursor.bytes(fs, pos, len)?.get(..len).unwrap_or_default();
     let mut unpacker = Unpacker::new(SET_BYTES_MAX);
     let first = unpacker.open_bytes(bytes, header).ok().and_then(|mut records| {
         let first = records.next()?.ok()?;
@@ -166,7 +167,7 @@ pub(super) fn first_offset<I: Io>(
 
 /// Returns the batch at `pos` if it is valid and starts at or after `next`.
 fn valid_at<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,
@@ -174,12 +175,12 @@ fn valid_at<I: Io>(
     if pos >= cursor.len {
         return Ok(None);
     }
-    Ok(cursor.verify(b, pos)?.ok().filter(|header| header.base_offset >= next.get()))
+    Ok(cursor.verify(fs, pos)?.ok().filter(|header| header.base_offset >= next.get()))
 }
 
 /// The length of the unbroken chain of valid batches at `pos`, measured until it exceeds `enough`.
 pub(super) fn chain_len<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     pos: u64,
     next: Offset,
@@ -187,7 +188,7 @@ pub(super) fn chain_len<I: Io>(
 ) -> Result<u64, Errno> {
     let (mut at, mut next) = (pos, next.get());
     while at - pos <= enough && at < cursor.len {
-        match cursor.verify(b, at)? {
+        match cursor.verify(fs, at)? {
             Ok(header) if header.base_offset >= next => {
                 next = header.next_offset();
                 at += header.total_len() as u64;

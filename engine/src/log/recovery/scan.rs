@@ -58,7 +58,7 @@ pub(super) struct ScanResult {
 }
 
 pub(super) fn scan<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     cursor: &mut FileCursor,
     input: &ScanInput,
     params: &OpenParams,
@@ -78,17 +78,17 @@ pub(super) fn scan<I: Io>(
     };
     let mut hints = IndexHints::new(input.order, input.index.clone());
     while scanned.end.pos < cursor.len {
-        match input.order.verify(b, cursor, scanned.end.pos, scanned.end.end, false)? {
+        match input.order.verify(fs, cursor, scanned.end.pos, scanned.end.end, false)? {
             Ok(header) => {
-                let aborted = aborted_by(b, cursor, scanned.end.pos, &header, producers)?;
+                let aborted = aborted_by(fs, cursor, scanned.end.pos, &header, producers)?;
                 scanned.aborted.extend(aborted);
-                producers.take(b, cursor, scanned.end.pos, &header)?;
+                producers.take(fs, cursor, scanned.end.pos, &header)?;
                 scanned.take(&header);
             }
             Err(fault) => {
                 let (pos, max) = (scanned.end.pos, params.unflushed_max);
                 let continues = fault != Fault::Unreadable
-                    && scanned.on_invalid(b, cursor, fault, input, max, &mut hints)?;
+                    && scanned.on_invalid(fs, cursor, fault, input, max, &mut hints)?;
                 // The error may pass, so neither the log's end nor the state of its producers may
                 // depend on it. It is harmless only behind a torn tail, or in unused space.
                 let lost = cursor.first_unreadable(pos..scanned.end.pos);
@@ -121,7 +121,7 @@ impl ScanResult {
     /// scan continues after them.
     fn on_invalid<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         fault: Fault,
         input: &ScanInput,
@@ -130,7 +130,7 @@ impl ScanResult {
     ) -> Result<bool, Errno> {
         let (next, pos) = (self.end.end, self.end.pos);
         let holds_flushed = next < input.order.flushed || input.listed(pos).is_some();
-        let used = cursor.find_used(b, pos)?;
+        let used = cursor.find_used(fs, pos)?;
         // Fewer zeros than a header's length may be the start of a torn batch.
         let ends_whole = cursor.len.is_multiple_of(DIRECT_BLOCK as u64);
         let may_be_preallocated = ends_whole || cursor.len - pos >= HEADER_LEN as u64;
@@ -145,12 +145,12 @@ impl ScanResult {
             self.torn = Some(fault);
             return Ok(false);
         }
-        let found = hints.next_batch(b, cursor, pos, next)?;
+        let found = hints.next_batch(fs, cursor, pos, next)?;
         match found {
             Some((at, header)) => {
-                let from = first_offset(b, cursor, at, &header, next)?;
+                let from = first_offset(fs, cursor, at, &header, next)?;
                 if let Some(window) = window.filter(|_| !was_flushed)
-                    && chain_len(b, cursor, at, from, window)? <= window
+                    && chain_len(fs, cursor, at, from, window)? <= window
                 {
                     self.torn = Some(fault);
                     return Ok(false);
@@ -162,7 +162,7 @@ impl ScanResult {
             // follows, so the file is cut to whole batches.
             None if !was_flushed
                 || (matches!(fault, Fault::CutShort { .. })
-                    && !is_whole_despite_length(b, cursor, pos)?) =>
+                    && !is_whole_despite_length(fs, cursor, pos)?) =>
             {
                 self.torn = Some(fault);
                 Ok(false)

@@ -101,13 +101,13 @@ impl Replay {
     /// replays the rest.
     pub fn replay_to<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
         to: Offset,
     ) -> Result<(), OpenError> {
         if self.end < to.get() {
-            self.advance(b, dir, segments, to)?;
+            self.advance(fs, dir, segments, to)?;
         }
         // A snapshot does not tell where the records end that are outside of transactions.
         let checked = segments.iter().rev().find_map(|segment| segment.index.last_plain());
@@ -117,23 +117,23 @@ impl Replay {
 
     fn advance<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
         to: Offset,
     ) -> Result<(), OpenError> {
-        self.load(b, dir, to)?;
+        self.load(fs, dir, to)?;
         if self.end < self.deleted_to.get() {
-            self.replay_deleted(b, dir)?;
+            self.replay_deleted(fs, dir)?;
         }
         for segment in segments {
             if self.end >= segment.end.end.get() {
                 continue;
             }
-            self.replay(b, dir, segment.base..segment.end.end, segment.end.pos)?;
+            self.replay(fs, dir, segment.base..segment.end.end, segment.end.pos)?;
             self.skip_to(segment.end.end);
             if self.bases.contains(&self.end) {
-                self.write(b, dir, segment.end.end)?;
+                self.write(fs, dir, segment.end.end)?;
             }
         }
         self.skip_to(to);
@@ -144,7 +144,7 @@ impl Replay {
     /// sealed, and so before a snapshot has its producers' sequences.
     fn replay_deleted<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
     ) -> Result<(), OpenError> {
         let deleted = std::mem::take(&mut self.deleted);
@@ -152,7 +152,7 @@ impl Replay {
             let next = deleted.get(at + 1).map_or(self.deleted_to, |(next, _)| *next);
             if self.end < next.get() {
                 self.skip_missing(base);
-                match self.replay(b, dir, base..next, len) {
+                match self.replay(fs, dir, base..next, len) {
                     Ok(end) => self.skip_to(end.min(next)),
                     // Deleted records must not keep the partition offline.
                     Err(error @ OpenError::Io { errno: Errno::EIO, .. }) => {
@@ -167,7 +167,7 @@ impl Replay {
         // batch.
         self.state.end_transactions_except(&[]);
         // These segments are removed now, and the next recovery may scan from where they end.
-        if deleted.is_empty() { Ok(()) } else { self.store(b, dir, self.deleted_to) }
+        if deleted.is_empty() { Ok(()) } else { self.store(fs, dir, self.deleted_to) }
     }
 
     /// Forgets all producers if batches before `to` are missing. An unknown producer may continue
@@ -188,7 +188,7 @@ impl Replay {
     /// a transaction whose marker compaction has removed since, and which would never end.
     pub fn end_compacted_transactions<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: Offset,
     ) -> Result<(), OpenError> {
@@ -196,7 +196,7 @@ impl Replay {
             return Ok(());
         }
         let path = path_of(dir, at, FileKind::Snapshot);
-        let bytes = read_derived(b, &path, SNAPSHOT_BYTES_MAX)?;
+        let bytes = read_derived(fs, &path, SNAPSHOT_BYTES_MAX)?;
         if let Some(Ok(entries)) = bytes.map(|bytes| snapshot::parse(&bytes)) {
             self.state.end_transactions_except(&entries);
         }
@@ -207,7 +207,7 @@ impl Replay {
     /// are removed, as in Kafka.
     fn load<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         to: Offset,
     ) -> Result<(), OpenError> {
@@ -219,7 +219,7 @@ impl Replay {
             }
             let base = Offset::new(from).unwrap_or_default();
             let path = path_of(dir, base, FileKind::Snapshot);
-            let bytes = read_derived(b, &path, SNAPSHOT_BYTES_MAX)?;
+            let bytes = read_derived(fs, &path, SNAPSHOT_BYTES_MAX)?;
             match snapshot::parse_all(&bytes.unwrap_or_default()) {
                 Ok(all) => {
                     let entries = snapshot::without_earlier(&all);
@@ -229,13 +229,13 @@ impl Replay {
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
                     self.state.extend_windows(&all);
                     (self.end, self.loaded) = (from, from);
-                    self.load_earlier_batches(b, dir);
+                    self.load_earlier_batches(fs, dir);
                     return Ok(());
                 }
                 Err(error) => {
                     let path = path.display();
                     tracing::warn!(%path, %error, "corrupt snapshot removed: replaying the log");
-                    self.remove(b, dir, at)?;
+                    self.remove(fs, dir, at)?;
                 }
             }
         }
@@ -244,11 +244,11 @@ impl Replay {
 
     /// A restore of 0.5.0 wrote this file. Without it, only the offsets in the acks of some retries
     /// are missing.
-    fn load_earlier_batches<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, dir: &Path) {
+    fn load_earlier_batches<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, dir: &Path) {
         if self.has_store
             && self.state.len() > 0
             && let Ok(Some(bytes)) =
-                b.read_file(&dir.join(EARLIER_BATCHES_FILE), SNAPSHOT_BYTES_MAX)
+                fs.read_file(&dir.join(EARLIER_BATCHES_FILE), SNAPSHOT_BYTES_MAX)
         {
             self.state.extend_windows(&snapshot::parse_all(&bytes).unwrap_or_default());
         }
@@ -256,31 +256,31 @@ impl Replay {
 
     fn remove<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: usize,
     ) -> Result<(), OpenError> {
         let base = Offset::new(self.snapshots.remove(at)).unwrap_or_default();
-        remove_file(b, &path_of(dir, base, FileKind::Snapshot))
+        remove_file(fs, &path_of(dir, base, FileKind::Snapshot))
     }
 
     /// Replays a trusted segment. Only headers and transaction markers are parsed; damage is
     /// skipped. Returns the offset after the last batch.
     fn replay<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         offsets: Range<Offset>,
         len: u64,
     ) -> Result<Offset, OpenError> {
         let path = path_of(dir, offsets.start, FileKind::Log);
-        let replayed = with_file(b, &path, |b, file| {
+        let replayed = with_file(fs, &path, |fs, file| {
             let (mut cursor, mut pos, mut end) = (FileCursor::new(file, len), 0, offsets.start);
             // Preallocated zeros may follow the last batch.
             while pos < cursor.len && end != offsets.end {
-                match cursor.header(b, pos)? {
+                match cursor.header(fs, pos)? {
                     Ok(header) => {
-                        self.take(b, &mut cursor, pos, &header)?;
+                        self.take(fs, &mut cursor, pos, &header)?;
                         pos += header.total_len() as u64;
                         end = Offset::new(header.last_offset().saturating_add(1)).unwrap_or(end);
                     }
@@ -289,7 +289,7 @@ impl Replay {
                     Err(fault) => {
                         let path = path.display();
                         tracing::warn!(%path, pos, %fault, "producer replay skips a bad batch");
-                        let next = next_batch(b, &mut cursor, pos, offsets.start)?;
+                        let next = next_batch(fs, &mut cursor, pos, offsets.start)?;
                         pos = next.map_or(cursor.len, |(at, _)| at);
                     }
                 }
@@ -302,7 +302,7 @@ impl Replay {
     /// Applies the valid batch at `pos`.
     pub fn take<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
@@ -319,7 +319,7 @@ impl Replay {
             self.state.replay(header, &[], self.now);
             return Ok(());
         }
-        let bytes = cursor.bytes(b, pos, len)?;
+        let bytes = cursor.bytes(fs, pos, len)?;
         let payload = bytes.get(RECORDS..len).unwrap_or_default();
         if Marker::decode(header, payload).is_some_and(|(marker, _)| marker.commit) {
             let txn = self.state.transaction_of(header.producer_id);
@@ -334,7 +334,7 @@ impl Replay {
     /// of the first segment stays too: a scan of that segment needs the deleted batches' sequences.
     pub fn drop_stray<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         segments: &VecDeque<SegmentInit>,
         end: Offset,
@@ -346,7 +346,7 @@ impl Replay {
             let offset = self.snapshots[at];
             let begins = segments.iter().any(|segment| segment.base.get() == offset);
             if offset > end.get() || (!begins && Some(offset) != spared) {
-                self.remove(b, dir, at)?;
+                self.remove(fs, dir, at)?;
             }
         }
         Ok(())
@@ -355,28 +355,28 @@ impl Replay {
     /// Writes a snapshot at `at`, unless a later or an identical one exists.
     pub fn write<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: Offset,
     ) -> Result<(), OpenError> {
         if at < self.newest() || at == Offset::ZERO || self.loaded == at.get() {
             return Ok(());
         }
-        self.store(b, dir, at)
+        self.store(fs, dir, at)
     }
 
     fn store<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: Offset,
     ) -> Result<(), OpenError> {
         let (path, bytes) = (path_of(dir, at, FileKind::Snapshot), self.state.snapshot());
         let found = self.snapshots.binary_search(&at.get());
-        if found.is_ok() && holds(b, &path, &bytes)? {
+        if found.is_ok() && holds(fs, &path, &bytes)? {
             return Ok(());
         }
-        match b.replace_file(&path, &bytes) {
+        match fs.replace_file(&path, &bytes) {
             Ok(()) => {
                 if let Err(position) = found {
                     self.snapshots.insert(position, at.get());
@@ -399,8 +399,8 @@ fn written_ms(written: &[(i64, WallMs)], offset: i64, has_store: bool) -> WallMs
 }
 
 /// Returns true if the snapshot at `path` has the same entries as `bytes`, in any order.
-fn holds<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
-    let there = read_derived(b, path, SNAPSHOT_BYTES_MAX)?;
+fn holds<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
+    let there = read_derived(fs, path, SNAPSHOT_BYTES_MAX)?;
     let sorted = |bytes: &[u8]| {
         let mut entries = snapshot::parse(bytes).ok()?;
         entries.sort_unstable_by_key(|entry| entry.producer_id);

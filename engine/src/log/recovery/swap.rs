@@ -18,7 +18,7 @@ use crate::io::unreadable::UnreadableBlocks;
 
 /// Resolves the `.cleaned` and `.swap` files. Returns true if the directory has changed.
 pub(super) fn resolve<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
 ) -> Result<bool, OpenError> {
@@ -34,10 +34,10 @@ pub(super) fn resolve<I: Io>(
     let (undone, mut whole): (Vec<_>, Vec<_>) = of(FileState::Swap)
         .copied()
         .partition(|swap| unfinished.is_some_and(|from| swap.offset >= from));
-    remove_all(b, dir, undone.iter())?;
-    remove_all(b, dir, of(FileState::Cleaned))?;
+    remove_all(fs, dir, undone.iter())?;
+    remove_all(fs, dir, of(FileState::Cleaned))?;
     if !whole.is_empty() {
-        finish(b, dir, files, &mut whole)?;
+        finish(fs, dir, files, &mut whole)?;
     }
     Ok(of(FileState::Cleaned).next().is_some() || !whole.is_empty())
 }
@@ -45,31 +45,31 @@ pub(super) fn resolve<I: Io>(
 /// Removes files and syncs the directory at once: a file that reappeared after a crash would change
 /// the meaning of the others.
 fn remove_all<'f, I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: impl Iterator<Item = &'f SegmentFile>,
 ) -> Result<(), OpenError> {
     let mut removed = false;
     for file in files {
-        remove_file(b, &dir.join(file.to_string()))?;
+        remove_file(fs, &dir.join(file.to_string()))?;
         removed = true;
     }
     if removed {
-        b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+        fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     }
     Ok(())
 }
 
 /// Verifies the new segments, removes the old ones, then renames the new ones into place.
 fn finish<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     files: &[SegmentFile],
     swaps: &mut [SegmentFile],
 ) -> Result<(), OpenError> {
     let mut range: Option<(i64, i64)> = None;
     for swap in swaps.iter().filter(|swap| swap.kind == FileKind::Log) {
-        let end = end_of(b, &dir.join(swap.to_string()), swap.offset)?;
+        let end = end_of(fs, &dir.join(swap.to_string()), swap.offset)?;
         let (low, high) = range.unwrap_or((swap.offset, end));
         range = Some((low.min(swap.offset), high.max(end)));
     }
@@ -77,16 +77,16 @@ fn finish<I: Io>(
         file.state == FileState::Live
             && range.is_some_and(|(low, high)| (low..high).contains(&file.offset))
     };
-    remove_all(b, dir, files.iter().filter(replaced))?;
+    remove_all(fs, dir, files.iter().filter(replaced))?;
     // Rename each `.log` first. A crash then leaves the swap's range unknown, so no old index may
     // remain beside it.
     swaps.sort_by_key(|swap| (swap.offset, swap.kind != FileKind::Log));
     for swap in swaps.iter() {
         let from = dir.join(swap.to_string());
         let to = dir.join(SegmentFile::live(swap.offset, swap.kind).to_string());
-        b.rename(&from, &to).map_err(OpenError::io("renaming", from))?;
+        fs.rename(&from, &to).map_err(OpenError::io("renaming", from))?;
     }
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     let (dir, segments) = (dir.display(), swaps.iter().filter(|s| s.kind == FileKind::Log).count());
     tracing::warn!(%dir, segments, ?range, "finished a compaction that was interrupted");
     Ok(())
@@ -94,12 +94,12 @@ fn finish<I: Io>(
 
 /// The end offset of a new segment. All its batches must be valid, because the segments that it
 /// replaces are about to be removed.
-fn end_of<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
-    let read = with_file(b, path, |b, file| {
-        let mut cursor = FileCursor::tolerant(file, b.len(file)?, UnreadableBlocks::default());
+fn end_of<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, base: i64) -> Result<i64, OpenError> {
+    let read = with_file(fs, path, |fs, file| {
+        let mut cursor = FileCursor::tolerant(file, fs.len(file)?, UnreadableBlocks::default());
         let (mut pos, mut next) = (0, base);
         while pos < cursor.len {
-            let header = match cursor.verify(b, pos)? {
+            let header = match cursor.verify(fs, pos)? {
                 Ok(header) => header,
                 Err(fault) => return Ok(Err((pos, fault))),
             };

@@ -56,7 +56,7 @@ impl Partitions {
                 });
                 let Some(dir) = dir.flatten() else { return };
                 // These files were just renamed, so opening them does not wait for the disk.
-                let opened = cx.events.run_blocking(cx.pool, |b| open_all(b, &dir, new));
+                let opened = cx.events.run_blocking(cx.pool, |fs| open_all(fs, &dir, new));
                 let exchanged = match opened {
                     Ok(new) => {
                         self.with(handle, |partition| partition.log_mut().exchange(&old, new))
@@ -110,18 +110,18 @@ fn answer<T>(to: &SyncSender<T>, told: Option<T>) {
 }
 
 fn open_all<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &std::path::Path,
     new: Vec<NewSegment>,
 ) -> Result<Vec<(NewSegment, FileId)>, Errno> {
     let mut opened: Vec<(NewSegment, FileId)> = Vec::new();
     for one in new {
         let path = path_of(dir, one.base, FileKind::Log, FileState::Swap);
-        match b.open(&path, OpenHow::default()) {
+        match fs.open(&path, OpenHow::default()) {
             Ok(file) => opened.push((one, file)),
             Err(errno) => {
                 for (_, file) in opened {
-                    let _ = b.close(file); // nothing was written to it
+                    let _ = fs.close(file); // nothing was written to it
                 }
                 return Err(errno);
             }

@@ -179,8 +179,8 @@ impl Partitions {
         cx: &mut Context<'_, I>,
         spec: &PartitionSpec,
     ) -> Result<Partition, String> {
-        let open = |b: &mut BlockingFs<'_, I>| {
-            crate::log::open(b, &spec.dir, &spec.open_params(), cx.pool)
+        let open = |fs: &mut BlockingFs<'_, I>| {
+            crate::log::open(fs, &spec.dir, &spec.open_params(), cx.pool)
         };
         let opened = cx.events.run_blocking(cx.pool, open);
         self.record_recovery(spec, opened)

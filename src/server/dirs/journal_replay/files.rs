@@ -14,18 +14,18 @@ use crate::server::dirs::DirResult;
 
 /// Reads the first `bytes_max` bytes of a file. One that is missing is empty.
 pub(super) fn read<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     bytes_max: usize,
 ) -> DirResult<Vec<u8>> {
-    read_while(b, path, |_| bytes_max).and_then(|read| read.unless_incomplete(path))
+    read_while(fs, path, |_| bytes_max).and_then(|read| read.unless_incomplete(path))
 }
 
 /// Reads the commits of a file, and as much behind them as the largest commit has: after a damaged
 /// commit, the next one begins there. The rest is zeros or retired commits. A file is read whole if
 /// it has damage, or a commit that is invalid so far: one of unapplied entries can fill its file.
-pub(super) fn read_live<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
-    read_while(b, path, |bytes| match JournalFile::parse(bytes) {
+pub(super) fn read_live<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
+    read_while(fs, path, |bytes| match JournalFile::parse(bytes) {
         _ if bytes.is_empty() => BEHIND_BYTES,
         // The salt is 0 if there are only zeros.
         Ok(JournalFile { end, damage: None, .. }) if end.salt != 0 => {
@@ -46,8 +46,8 @@ pub(in crate::server::dirs) struct JournalBytes {
 }
 
 impl JournalBytes {
-    pub fn read<I: Io>(b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<JournalBytes> {
-        read_while(b, path, |_| FILE_BYTES_MAX)
+    pub fn read<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<JournalBytes> {
+        read_while(fs, path, |_| FILE_BYTES_MAX)
     }
 
     /// The position of the first unreadable block that may be part of a commit.
@@ -78,25 +78,25 @@ const BEHIND_BYTES: usize = 2 * COMMIT_BYTES_MAX;
 
 /// Reads until the file ends, or `wanted` asks for no more than the bytes that it is shown.
 fn read_while<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     path: &Path,
     wanted: impl Fn(&[u8]) -> usize,
 ) -> DirResult<JournalBytes> {
-    let file = match b.open(path, OpenHow::default()) {
+    let file = match fs.open(path, OpenHow::default()) {
         Err(Errno::ENOENT) => return Ok(JournalBytes::default()),
         opened => opened.map_err(io("reading", path))?,
     };
-    let bytes = read_open(b, file, wanted);
-    b.close(file).and(bytes).map_err(io("reading", path))
+    let bytes = read_open(fs, file, wanted);
+    fs.close(file).and(bytes).map_err(io("reading", path))
 }
 
 fn read_open<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     file: FileId,
     wanted: impl Fn(&[u8]) -> usize,
 ) -> Result<JournalBytes, Errno> {
     let mut unreadable = UnreadableBlocks::default();
-    let len = usize::try_from(b.len(file)?).ok().filter(|len| *len <= FILE_BYTES_MAX);
+    let len = usize::try_from(fs.len(file)?).ok().filter(|len| *len <= FILE_BYTES_MAX);
     let (len, mut bytes) = (len.ok_or(Errno(libc::EFBIG))?, Vec::new());
     while bytes.len() < len {
         let (from, until) = (bytes.len(), wanted(&bytes).min(len));
@@ -105,7 +105,7 @@ fn read_open<I: Io>(
         }
         bytes.reserve_exact(until - from);
         bytes.resize(until, 0);
-        let read = unreadable.read_at(b, file, from as u64, &mut bytes[from..])?;
+        let read = unreadable.read_at(fs, file, from as u64, &mut bytes[from..])?;
         if from + read < until {
             bytes.truncate(from + read);
             break;
@@ -116,10 +116,10 @@ fn read_open<I: Io>(
 
 /// Lists the journal files. Returns `None` if `dir` does not exist.
 pub(in crate::server::dirs) fn list<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
 ) -> DirResult<Option<Vec<PathBuf>>> {
-    let entries = match b.list(dir) {
+    let entries = match fs.list(dir) {
         Err(Errno::ENOENT) => return Ok(None),
         entries => entries.map_err(io("listing", dir))?,
     };
@@ -130,22 +130,22 @@ pub(in crate::server::dirs) fn list<I: Io>(
 /// Removes the journal directory unless it holds journal files, so that a Kafka broker or an older
 /// ringlog can open the data. Returns true if no journal file is left.
 pub(in crate::server::dirs) fn remove_if_empty<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     data_dir: &Path,
 ) -> DirResult<bool> {
     let dir = data_dir.join(DIR_NAME);
-    match list(b, &dir)? {
+    match list(fs, &dir)? {
         None => return Ok(true),
         Some(files) if !files.is_empty() => return Ok(false),
-        Some(_) => b.sync_dir(&dir).map_err(io("syncing", &dir))?,
+        Some(_) => fs.sync_dir(&dir).map_err(io("syncing", &dir))?,
     }
-    for entry in b.list(&dir).map_err(io("listing", &dir))? {
+    for entry in fs.list(&dir).map_err(io("listing", &dir))? {
         if entry.name == GUARD_NAME || entry.name.ends_with(&format!("{EXTENSION}.tmp")) {
-            b.unlink(&dir.join(&entry.name)).map_err(io("removing", &dir))?;
+            fs.unlink(&dir.join(&entry.name)).map_err(io("removing", &dir))?;
         }
     }
-    match b.remove_dir(&dir) {
-        Ok(()) => b.sync_dir(data_dir).map_err(io("syncing", data_dir))?,
+    match fs.remove_dir(&dir) {
+        Ok(()) => fs.sync_dir(data_dir).map_err(io("syncing", data_dir))?,
         Err(errno) => tracing::warn!("{}: {errno}; a Kafka broker refuses it", dir.display()),
     }
     Ok(true)

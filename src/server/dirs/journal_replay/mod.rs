@@ -51,7 +51,7 @@ impl ReplayedJournal {
     /// Returns the directories in the order of their replay. A journal goes last if one of its
     /// partitions has been served elsewhere since: that directory's journal has the newer records.
     pub fn order<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dirs: &DataDirs,
         file: &TopicFile,
     ) -> Vec<usize> {
@@ -63,8 +63,8 @@ impl ReplayedJournal {
                 place.is_some() && place != dirs.number(at)
             };
             // The replay reports any error.
-            let paths = list(b, &dirs.online(at)?.path().join(DIR_NAME)).ok()??;
-            Some(paths.iter().filter_map(|path| read_live(b, path).ok()).any(|bytes| {
+            let paths = list(fs, &dirs.online(at)?.path().join(DIR_NAME)).ok()??;
+            Some(paths.iter().filter_map(|path| read_live(fs, path).ok()).any(|bytes| {
                 let file = JournalFile::parse(&bytes).unwrap_or_default();
                 let keys: BTreeSet<_> = file.entries().map(|entry| entry.head.partition).collect();
                 keys.into_iter().any(is_elsewhere)
@@ -79,7 +79,7 @@ impl ReplayedJournal {
 
     /// Replays the journal of directory `at`. Returns `None` if it has none or is offline.
     pub fn apply<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         threads: &ReplayThreads,
         dirs: &DataDirs,
         at: usize,
@@ -88,7 +88,7 @@ impl ReplayedJournal {
     ) -> DirResult<Option<ReplayedJournal>> {
         let Some(data_dir) = dirs.online(at) else { return Ok(None) };
         let dir = data_dir.path().join(DIR_NAME);
-        let Some(files) = list(b, &dir)? else { return Ok(None) };
+        let Some(files) = list(fs, &dir)? else { return Ok(None) };
         let by_key = topics_by_key(file);
         let resolve = |partition: PartitionKey| {
             let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
@@ -101,10 +101,10 @@ impl ReplayedJournal {
             };
             Some(Target { topic: name.clone(), dir, end: 0, epoch: -1 })
         };
-        let started = b.io.now();
-        let replayed = replay(b, threads, &dir, files, &resolve)?;
+        let started = fs.io.now();
+        let replayed = replay(fs, threads, &dir, files, &resolve)?;
         if replayed.bytes > 0 {
-            let took = std::time::Duration::from_millis(b.io.now().since(started).0 / 1000);
+            let took = std::time::Duration::from_millis(fs.io.now().since(started).0 / 1000);
             let (bytes, partitions) = (replayed.bytes, replayed.targets.len());
             tracing::info!(
                 "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
@@ -122,7 +122,7 @@ impl ReplayedJournal {
     /// could not be applied become unservable.
     pub fn finish<I: Io>(
         self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dirs: &mut DataDirs,
         at: usize,
         unservable: &mut Unservable,
@@ -146,19 +146,19 @@ impl ReplayedJournal {
                 }
             }
         }
-        dirs.record_replayed(b, &ends)?;
+        dirs.record_replayed(fs, &ends)?;
         for path in damaged.iter().filter(|path| applied.contains(path)) {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let kept = data_dir.join(format!("ringlog-{name}.damaged"));
-            b.rename(path, &kept).map_err(io("renaming", path))?;
-            b.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
+            fs.rename(path, &kept).map_err(io("renaming", path))?;
+            fs.sync_dir(data_dir).map_err(io("syncing", data_dir))?;
             tracing::error!("the damaged journal file is kept as {}", kept.display());
         }
         for path in applied.iter().filter(|path| !damaged.contains(*path)) {
-            b.unlink(path).map_err(io("removing", path))?;
+            fs.unlink(path).map_err(io("removing", path))?;
         }
-        b.sync_dir(&dir).map_err(io("syncing", &dir))?;
-        remove_if_empty(b, data_dir).map(drop)
+        fs.sync_dir(&dir).map_err(io("syncing", &dir))?;
+        remove_if_empty(fs, data_dir).map(drop)
     }
 }
 
@@ -169,7 +169,7 @@ fn topics_by_key(file: &TopicFile) -> HashMap<PartitionKey, &StoredTopic> {
 }
 
 fn replay<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     threads: &ReplayThreads,
     dir: &Path,
     mut files: Vec<PathBuf>,
@@ -181,15 +181,15 @@ fn replay<I: Io>(
     // A file's name begins with its shard, up to a dash.
     let shard = |path: &PathBuf| Some(path.file_name()?.to_str()?.split_once('-')?.0.to_owned());
     let mut parts: Vec<Replay<'_>> = files.chunk_by(|a, b| shard(a) == shard(b)).map(new).collect();
-    run(Pass::Survey, &mut parts, b, threads)?;
+    run(Pass::Survey, &mut parts, fs, threads)?;
     // Files that an earlier start has left behind may share a partition with those of any shard.
     let mut seen = BTreeSet::new();
     if !parts.iter().flat_map(Replay::partitions).all(|partition| seen.insert(*partition)) {
         files = parts.iter().flat_map(Replay::files).collect();
         parts = vec![new(&files)];
-        run(Pass::Survey, &mut parts, b, threads)?;
+        run(Pass::Survey, &mut parts, fs, threads)?;
     }
-    run(Pass::Apply, &mut parts, b, threads)?;
+    run(Pass::Apply, &mut parts, fs, threads)?;
     let mut replayed = Replayed::default();
     parts.into_iter().for_each(|part| part.add_to(&mut replayed));
     Ok(replayed)
@@ -199,7 +199,7 @@ fn replay<I: Io>(
 fn run<I: Io>(
     pass: Pass,
     parts: &mut [Replay<'_>],
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     threads: &ReplayThreads,
 ) -> DirResult {
     let helpers = if threads.cpus.is_empty() { 0 } else { threads.count.min(parts.len()) };
@@ -213,7 +213,7 @@ fn run<I: Io>(
     std::thread::scope(|scope| {
         let spawn = |_| std::thread::Builder::new().name("replay".into()).spawn_scoped(scope, help);
         let helpers: Vec<_> = (1..helpers).map(spawn).map_while(Result::ok).collect();
-        let own = run_some(pass, next, b);
+        let own = run_some(pass, next, fs);
         let join = |helper: std::thread::ScopedJoinHandle<'_, DirResult>| {
             helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         };
@@ -224,11 +224,11 @@ fn run<I: Io>(
 fn run_some<'p, 'r: 'p, I: Io>(
     pass: Pass,
     next: impl Fn() -> Option<&'p mut Replay<'r>>,
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
 ) -> DirResult {
     std::iter::from_fn(next).try_for_each(|part| match pass {
-        Pass::Survey => part.survey(b),
-        Pass::Apply => part.apply(b),
+        Pass::Survey => part.survey(fs),
+        Pass::Apply => part.apply(fs),
     })
 }
 

@@ -113,21 +113,21 @@ impl<'r> Replay<'r> {
     }
 
     /// The first pass, which changes no segment. It removes the files without commits.
-    pub fn survey<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    pub fn survey<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         let (files, mut ends, mut named) = (std::mem::take(&mut self.live), Vec::new(), Vec::new());
-        files.iter().try_for_each(|(path, _)| self.free_space(b, path))?;
+        files.iter().try_for_each(|(path, _)| self.free_space(fs, path))?;
         for (path, _) in &files {
-            ends.extend(self.survey_file(b, path, read_live, &mut named)?.map(|end| (path, end)));
+            ends.extend(self.survey_file(fs, path, read_live, &mut named)?.map(|end| (path, end)));
         }
         for (path, end) in ends {
             if named.iter().any(|named| end.is_short_of(*named)) {
                 // A long stretch of damage may hide commits that are still valid.
                 self.live.retain(|(other, _)| other != path);
-                self.survey_file(b, path, |b, path| read(b, path, FILE_BYTES_MAX), &mut named)?;
+                self.survey_file(fs, path, |fs, path| read(fs, path, FILE_BYTES_MAX), &mut named)?;
                 self.damaged.entry(path.clone()).or_insert(end.pos);
             } else if end.pos <= BLOCK_BYTES as u64 && !self.damaged.contains_key(path) {
                 self.live.retain(|(other, _)| other != path);
-                b.unlink(path).map_err(io("removing", path))?;
+                fs.unlink(path).map_err(io("removing", path))?;
             }
         }
         Ok(())
@@ -137,16 +137,16 @@ impl<'r> Replay<'r> {
     /// its predecessor is added to `named`.
     fn survey_file<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         path: &Path,
         read: fn(&mut BlockingFs<'_, I>, &Path) -> DirResult<Vec<u8>>,
         named: &mut Vec<CommitEnd>,
     ) -> DirResult<Option<CommitEnd>> {
-        let bytes = read(b, path)?;
+        let bytes = read(fs, path)?;
         let (damage, end) = match JournalFile::parse(&bytes) {
             Ok(file) => {
                 named.extend(file.previous());
-                runs(&file).iter().for_each(|run| self.check(b, run));
+                runs(&file).iter().for_each(|run| self.check(fs, run));
                 (file.damage.or(file.inconsistent_commit()), Some(file.end))
             }
             Err(HeaderError::Damaged) => (Some(0), None),
@@ -167,7 +167,7 @@ impl<'r> Replay<'r> {
     }
 
     /// The second pass, which writes the entries and flushes their segments.
-    pub fn apply<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    pub fn apply<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         for (path, pos) in &self.damaged {
             tracing::error!(
                 "{}: the journal is damaged at byte {pos}. Acked records that had not reached \
@@ -176,21 +176,21 @@ impl<'r> Replay<'r> {
                 path.display()
             );
         }
-        self.divert_superseded(b);
+        self.divert_superseded(fs);
         for (path, len) in self.live.clone() {
-            let bytes = read(b, &path, len)?;
+            let bytes = read(fs, &path, len)?;
             let file = JournalFile::parse(&bytes).unwrap_or_default();
-            runs(&file).iter().for_each(|run| self.write(b, run));
+            runs(&file).iter().for_each(|run| self.write(fs, run));
         }
-        self.flush_segments(b);
+        self.flush_segments(fs);
         for target in self.targets.values_mut().flatten() {
             if let Ok(dir) = &target.dir
-                && let Err(error) = extend_epoch(b, dir, target.epoch, target.end)
+                && let Err(error) = extend_epoch(fs, dir, target.epoch, target.end)
             {
                 target.fail(|| error.to_string());
             }
         }
-        if let Err(error) = self.save_unapplied(b) {
+        if let Err(error) = self.save_unapplied(fs) {
             // The old files stay and will be replayed again, so none of their partitions may
             // change.
             let why = format!("saving the entries of another partition: {error}");
@@ -209,18 +209,18 @@ impl<'r> Replay<'r> {
     }
 
     /// On a nearly full disk, truncates a journal file after its last commit.
-    fn free_space<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
-        if b.io.usable_bytes(&self.dir).is_none_or(|bytes| bytes >= SPACE_BYTES_MIN) {
+    fn free_space<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
+        if fs.io.usable_bytes(&self.dir).is_none_or(|bytes| bytes >= SPACE_BYTES_MIN) {
             return Ok(());
         }
-        let bytes = read(b, path, FILE_BYTES_MAX)?;
+        let bytes = read(fs, path, FILE_BYTES_MAX)?;
         let Ok(JournalFile { end, damage: None, .. }) = JournalFile::parse(&bytes) else {
             return Ok(());
         };
         let how = OpenHow { write: true, ..OpenHow::default() };
-        let file = b.open(path, how).map_err(io("opening", path))?;
-        let cut = b.truncate(file, end.pos.min(bytes.len() as u64));
-        cut.and(b.close(file)).map_err(io("truncating", path))
+        let file = fs.open(path, how).map_err(io("opening", path))?;
+        let cut = fs.truncate(file, end.pos.min(bytes.len() as u64));
+        cut.and(fs.close(file)).map_err(io("truncating", path))
     }
 
     /// The directory of a partition whose entries are to be applied.
@@ -230,7 +230,7 @@ impl<'r> Replay<'r> {
     }
 
     /// Compares a run with its segment.
-    fn check<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, run: &EntryRun) {
+    fn check<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, run: &EntryRun) {
         let EntryHead { partition, segment: base, pos, .. } = run.first;
         let Some(dir) = self.dir_of(partition) else { return };
         let (pos, end_pos) = (u64::from(pos), u64::from(pos) + run.batches.len() as u64);
@@ -242,7 +242,7 @@ impl<'r> Replay<'r> {
         segment.range.end_pos = segment.range.end_pos.max(end_pos);
         if !segment.has_moved_on {
             let path = dir.join(file_name(base, FileKind::Log));
-            match overwrites_other_batch(b, &path, range.pos, &run.batches) {
+            match overwrites_other_batch(fs, &path, range.pos, &run.batches) {
                 Ok(overwrites) => segment.has_moved_on = overwrites,
                 Err(errno) => self.fail(partition, base, errno),
             }
@@ -250,12 +250,12 @@ impl<'r> Replay<'r> {
     }
 
     /// Chooses a side file for each segment whose log has moved on.
-    fn divert_superseded<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) {
+    fn divert_superseded<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) {
         for ((partition, base), mut segment) in std::mem::take(&mut self.segments) {
             let Some(dir) = self.dir_of(partition) else { continue };
             let TargetSegment { range, has_moved_on, .. } = segment;
-            let side_file = range.is_displaced(b, &dir).and_then(|is_displaced| {
-                let side_path = || range.side_path(b, &dir);
+            let side_file = range.is_displaced(fs, &dir).and_then(|is_displaced| {
+                let side_path = || range.side_path(fs, &dir);
                 (has_moved_on || is_displaced).then(side_path).transpose()
             });
             match side_file {
@@ -278,7 +278,7 @@ impl<'r> Replay<'r> {
     }
 
     /// Writes a run to its segment, or to that segment's side file.
-    fn write<I: Io>(&mut self, b: &mut BlockingFs<'_, I>, run: &EntryRun) {
+    fn write<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, run: &EntryRun) {
         let EntryHead { partition, segment: base, pos, .. } = run.first;
         let (key, pos) = ((partition, base), u64::from(pos));
         let Some(dir) = self.dir_of(partition) else { return };
@@ -286,20 +286,20 @@ impl<'r> Replay<'r> {
             Some((segment.side_file.clone()?, pos.checked_sub(segment.range.pos)?))
         });
         if self.open.len() >= self.open_max && !self.open.contains_key(&key) {
-            self.flush_segments(b);
+            self.flush_segments(fs);
         }
         let (file, pos) = match diverted {
-            Some((path, pos)) => (self.side_file(b, key, &path).map(Some), pos),
+            Some((path, pos)) => (self.side_file(fs, key, &path).map(Some), pos),
             None => {
                 if let Some(Some(target)) = self.targets.get_mut(&partition) {
                     let epoch =
                         scan(&run.batches).last().map_or(-1, |last| last.header.leader_epoch);
                     (target.end, target.epoch) = (target.end, target.epoch).max((run.end, epoch));
                 }
-                (self.segment(b, key, &dir.join(file_name(base, FileKind::Log))), pos)
+                (self.segment(fs, key, &dir.join(file_name(base, FileKind::Log))), pos)
             }
         };
-        let write = |file| b.write_at(file, pos, &run.batches);
+        let write = |file| fs.write_at(file, pos, &run.batches);
         match file.and_then(|file| file.map_or(Ok(()), write)) {
             Ok(()) => self.bytes += run.batches.len() as u64,
             Err(errno) => self.fail(partition, base, errno),
@@ -308,29 +308,29 @@ impl<'r> Replay<'r> {
 
     fn side_file<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         key: SegmentKey,
         path: &Path,
     ) -> Result<FileId, Errno> {
-        self.open.get(&key).copied().map_or_else(|| self.create(b, key, path), Ok)
+        self.open.get(&key).copied().map_or_else(|| self.create(fs, key, path), Ok)
     }
 
     fn create<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         key: SegmentKey,
         path: &Path,
     ) -> Result<FileId, Errno> {
-        let file = b.open(path, OpenHow { write: true, create: true, ..OpenHow::default() })?;
+        let file = fs.open(path, OpenHow { write: true, create: true, ..OpenHow::default() })?;
         self.open.insert(key, file);
-        b.sync_dir(path.parent().unwrap_or(path)).map(|()| file)
+        fs.sync_dir(path.parent().unwrap_or(path)).map(|()| file)
     }
 
     /// Opens a segment. Returns `None` if retention has deleted it. A segment that is missing for
     /// another reason is recreated, so that its journaled records are served.
     fn segment<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         key: SegmentKey,
         path: &Path,
     ) -> Result<Option<FileId>, Errno> {
@@ -338,9 +338,9 @@ impl<'r> Replay<'r> {
             return Ok(Some(*file));
         }
         let how = OpenHow { write: true, ..OpenHow::default() };
-        let file = match b.open(path, how) {
+        let file = match fs.open(path, how) {
             Err(Errno::ENOENT) => {
-                let names = b.list(path.parent().unwrap_or(path))?;
+                let names = fs.list(path.parent().unwrap_or(path))?;
                 let files = names.iter().filter_map(|entry| SegmentFile::parse(&entry.name));
                 let mut logs =
                     files.filter(|one| *one == SegmentFile::live(one.offset, FileKind::Log));
@@ -348,7 +348,7 @@ impl<'r> Replay<'r> {
                     return Ok(None);
                 }
                 tracing::error!("{} is missing: restoring it from the journal", path.display());
-                return self.create(b, key, path).map(Some);
+                return self.create(fs, key, path).map(Some);
             }
             opened => opened?,
         };
@@ -357,15 +357,15 @@ impl<'r> Replay<'r> {
     }
 
     /// Starts writeback of all segments before the first `fdatasync`, to keep the device busy.
-    fn flush_segments<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) {
+    fn flush_segments<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) {
         let open = std::mem::take(&mut self.open);
         for &file in open.values() {
             // This is only a hint: `fdatasync` reports any error.
-            let _ = b.run(Op::SyncRange { file, pos: 0, len: 0 });
+            let _ = fs.run(Op::SyncRange { file, pos: 0, len: 0 });
         }
         for ((key, base), file) in open {
-            let flushed = b.fdatasync(file);
-            if let Err(errno) = flushed.and(b.close(file)) {
+            let flushed = fs.fdatasync(file);
+            if let Err(errno) = flushed.and(fs.close(file)) {
                 self.fail(key, base, errno);
             }
         }
@@ -378,13 +378,13 @@ impl<'r> Replay<'r> {
     }
 
     /// Copies the entries of failed partitions into new journal files.
-    fn save_unapplied<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> DirResult {
+    fn save_unapplied<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         let has_failed = |target: &Option<Target>| target.as_ref().is_some_and(|t| t.dir.is_err());
         if !self.targets.values().any(has_failed) {
             return Ok(());
         }
         for (path, len) in &self.live {
-            let bytes = read(b, path, *len)?;
+            let bytes = read(fs, path, *len)?;
             let Ok(file) = JournalFile::parse(&bytes) else { continue };
             let salt = journal::new_salt();
             let mut copy = journal::header_block(salt).to_vec();
@@ -401,7 +401,7 @@ impl<'r> Replay<'r> {
                 let path = self
                     .dir
                     .join(format!("{UNAPPLIED_PREFIX}{:016x}{EXTENSION}", journal::new_salt()));
-                b.replace_file(&path, &copy).map_err(io("writing", &path))?;
+                fs.replace_file(&path, &copy).map_err(io("writing", &path))?;
             }
         }
         Ok(())

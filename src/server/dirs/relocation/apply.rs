@@ -38,16 +38,16 @@ impl Relocation {
     /// gets each move that begins. Returns what the operator still has to know.
     pub fn apply<I: Io>(
         mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         accepts_loss: bool,
         progress: &mut dyn FnMut(&DirMove),
     ) -> Applied<Vec<String>> {
         assert!(accepts_loss || !self.has_loss(), "the caller checks for a loss");
-        self.register(b)?;
+        self.register(fs)?;
         let (mut notes, mut worn) = (Vec::new(), Vec::new());
         for one in self.moves.clone() {
             progress(&one);
-            let unreadable = self.stage(b, &one).map_err(text)?;
+            let unreadable = self.stage(fs, &one).map_err(text)?;
             if let Some(path) = unreadable.first().filter(|_| !accepts_loss) {
                 return Err(format!(
                     "{} has unreadable sectors, so nothing was moved. Run `ringlog repair` on its \
@@ -65,14 +65,14 @@ impl Relocation {
             }));
             worn.push(!unreadable.is_empty());
         }
-        let journals = self.copy_journals(b, accepts_loss)?;
-        self.commit(b)?;
+        let journals = self.copy_journals(fs, accepts_loss)?;
+        self.commit(fs)?;
         for (one, is_worn) in self.moves.clone().into_iter().zip(worn) {
-            notes.extend(self.finish(b, one, is_worn)?);
+            notes.extend(self.finish(fs, one, is_worn)?);
         }
         // A journal that stays is only replayed again if its directory returns.
-        journals.iter().for_each(|path| _ = b.unlink(path));
-        self.clean_up(b).map(|()| notes)
+        journals.iter().for_each(|path| _ = fs.unlink(path));
+        self.clean_up(fs).map(|()| notes)
     }
 
     fn member(&mut self, path: &Path) -> &mut Member {
@@ -84,7 +84,7 @@ impl Relocation {
     }
 
     /// Initializes the new directories, and gives all that stay a number.
-    fn register<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Applied {
+    fn register<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Applied {
         let meta = self.members.meta().cloned().expect("a directory has the list");
         let (cluster_id, node_id) =
             (meta.cluster_id.unwrap_or_default(), meta.node_id.unwrap_or(1));
@@ -96,18 +96,18 @@ impl Relocation {
         }
         for one in self.members.all.iter_mut().filter(|one| !one.is_leaving) {
             if one.loaded.is_none() {
-                let id = loaded_dir::ensure_meta(b, &one.path, None, &cluster_id, node_id)
+                let id = loaded_dir::ensure_meta(fs, &one.path, None, &cluster_id, node_id)
                     .map_err(text)?;
                 // Without partitions, nothing needs a recovery.
                 if DataDir::new(&one.path)
-                    .scan(b)
+                    .scan(fs)
                     .map_err(text)?
                     .iter()
                     .all(|it| it.state != DirState::Current)
                 {
-                    DataDir::new(&one.path).write_clean_marker(b).map_err(text)?;
+                    DataDir::new(&one.path).write_clean_marker(fs).map_err(text)?;
                 }
-                one.loaded = Some(LoadedDir::read(b, &one.path, id).map_err(text)?);
+                one.loaded = Some(LoadedDir::read(fs, &one.path, id).map_err(text)?);
             }
             one.loaded.iter().for_each(|dir| _ = file.number_of(&render_uuid(dir.id()), &one.path));
         }
@@ -118,7 +118,7 @@ impl Relocation {
     /// parts are unreadable.
     fn stage<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         one: &DirMove,
     ) -> DirResult<Vec<PathBuf>> {
         let DirMove { topic, topic_id, index, source, to, .. } = one;
@@ -129,30 +129,30 @@ impl Relocation {
             PartitionSource::Dir(from) => {
                 let record = self.loaded(from).record_of(topic, *index);
                 (
-                    copy_partition(b, &from.join(dir_name(topic, *index as i32)), &staged)?,
+                    copy_partition(fs, &from.join(dir_name(topic, *index as i32)), &staged)?,
                     Some(record),
                 )
             }
             PartitionSource::Restored(from, offsets) => {
-                let unreadable = copy_partition(b, from, &staged)?;
-                begin_epoch(b, &staged, self.next_epoch(one), offsets.end)?;
+                let unreadable = copy_partition(fs, from, &staged)?;
+                begin_epoch(fs, &staged, self.next_epoch(one), offsets.end)?;
                 (unreadable, Some(PartitionRecord::of_restored(offsets)))
             }
             PartitionSource::Lost => {
-                crate::log::create(b, &staged, *topic_id, self.next_epoch(one))?;
+                crate::log::create(fs, &staged, *topic_id, self.next_epoch(one))?;
                 (Vec::new(), None)
             }
         };
         let dir = self.loaded(to);
         dir.retain_rows(|name, other| (name, other) != (topic, *index));
         record.into_iter().for_each(|record| dir.take_over(topic, *index, record));
-        dir.write_changed(b)?;
+        dir.write_changed(fs)?;
         if !dir.was_clean() {
-            DataDir::new(to).take_clean_marker(b)?;
+            DataDir::new(to).take_clean_marker(fs)?;
         }
         let arrival = Arrival::new(to, *topic_id, *index);
-        b.rename(&staged, &arrival.path).map_err(io("renaming", &staged))?;
-        DataDir::new(to).sync(b).map(|()| unreadable)
+        fs.rename(&staged, &arrival.path).map_err(io("renaming", &staged))?;
+        DataDir::new(to).sync(fs).map(|()| unreadable)
     }
 
     /// An epoch above the last one of a lost partition, by which consumers notice the loss.
@@ -167,7 +167,7 @@ impl Relocation {
     /// them. Returns the originals.
     fn copy_journals<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         accepts_loss: bool,
     ) -> Applied<Vec<PathBuf>> {
         let mut paths = Vec::new();
@@ -175,14 +175,14 @@ impl Relocation {
         let is_current = |one: &&Member| one.loaded.is_some() && self.members.is_listed(one);
         for one in self.members.all.iter().filter(|one| one.is_leaving).filter(is_current) {
             paths.extend(
-                journal_replay::list(b, &one.path.join(DIR_NAME))
+                journal_replay::list(fs, &one.path.join(DIR_NAME))
                     .map_err(text)?
                     .unwrap_or_default(),
             );
         }
         let into = self.first().join(DIR_NAME);
         for path in &paths {
-            let read = JournalBytes::read(b, path).map_err(text)?;
+            let read = JournalBytes::read(fs, path).map_err(text)?;
             let (hides_commit, mut bytes) = (read.hiding_block().is_some(), read.bytes);
             if hides_commit && !accepts_loss {
                 return Err(format!(
@@ -192,16 +192,16 @@ impl Relocation {
             } else if hides_commit {
                 journal::mark_damaged(&mut bytes);
             }
-            DataDir::new(self.first()).take_clean_marker(b).map_err(text)?;
-            loaded_dir::create_dir_all(b, &into).map_err(text)?;
+            DataDir::new(self.first()).take_clean_marker(fs).map_err(text)?;
+            loaded_dir::create_dir_all(fs, &into).map_err(text)?;
             let copy =
                 into.join(format!("{UNAPPLIED_PREFIX}{:016x}{EXTENSION}", journal::new_salt()));
-            b.replace_file(&copy, &bytes).map_err(io("writing", &copy)).map_err(text)?;
+            fs.replace_file(&copy, &bytes).map_err(io("writing", &copy)).map_err(text)?;
         }
         Ok(paths)
     }
 
-    fn commit<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Applied {
+    fn commit<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Applied {
         for one in self.moves.clone() {
             let id = render_uuid(self.loaded(&one.to).id());
             let file = &mut self.members.file;
@@ -213,26 +213,26 @@ impl Relocation {
         if !self.removed.is_empty() {
             let leaving = self.members.all.iter().filter(|one| one.is_leaving);
             let leaving = Vec::from_iter(leaving.map(|one| one.path.as_path()));
-            ProducerIds::carry_over(b, &dirs, &leaving).map_err(text)?;
+            ProducerIds::carry_over(fs, &dirs, &leaving).map_err(text)?;
         }
         let (source, file) = (&self.members.file_dir, &mut self.members.file);
         file.directories.retain(|dir| !self.removed.contains(&dir.number));
-        if source == dirs[0] && b.stat(&source.join(FILE_NAME)).is_ok() {
+        if source == dirs[0] && fs.stat(&source.join(FILE_NAME)).is_ok() {
             for name in [ACCESS_FILE, OWNER_FILE] {
-                copies::refresh(b, &dirs, name)
+                copies::refresh(fs, &dirs, name)
                     .map_err(io("copying", &source.join(name)))
                     .map_err(text)?;
             }
-            return topic_list::write(b, &dirs, file).map_err(text);
+            return topic_list::write(fs, &dirs, file).map_err(text);
         }
-        topic_list::promote(b, source, &dirs, file).map_err(text)
+        topic_list::promote(fs, source, &dirs, file).map_err(text)
     }
 
     /// Removes a move's source, and gives its copy the final name. A source with unreadable sectors
     /// is kept under another name. Returns a note if the source is left as it is.
     fn finish<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         one: DirMove,
         is_worn: bool,
     ) -> Applied<Option<String>> {
@@ -243,7 +243,7 @@ impl Relocation {
             let aside =
                 from.join(marked_dir_name(&topic, index as i32, random::uuid().as_u128(), state));
             let path = from.join(dir_name(&topic, index as i32));
-            match b.rename(&path, &aside).and_then(|()| b.sync_dir(&from)) {
+            match fs.rename(&path, &aside).and_then(|()| fs.sync_dir(&from)) {
                 Ok(()) => {}
                 Err(errno) if self.member(&from).is_leaving => {
                     note = Some(format!(
@@ -255,27 +255,27 @@ impl Relocation {
             }
         }
         let arrival = Arrival::new(&to, topic_id, index);
-        self.loaded(&to).end_arrival(b, arrival, Some(&topic)).map_err(text).map(|()| note)
+        self.loaded(&to).end_arrival(fs, arrival, Some(&topic)).map_err(text).map(|()| note)
     }
 
     /// Leaves the server's files in the first directory only, and frees the space of the sources.
-    fn clean_up<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Applied {
+    fn clean_up<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Applied {
         let mut removals = Removals::quiet();
         for (at, one) in self.members.all.iter().enumerate().filter(|(_, one)| one.loaded.is_some())
         {
-            let demoted = if at > 0 { topic_list::demote(b, &one.path) } else { Ok(()) };
+            let demoted = if at > 0 { topic_list::demote(fs, &one.path) } else { Ok(()) };
             if let Some(errno) = demoted.err().filter(|_| !one.is_leaving) {
                 return Err(text(io("removing the server's files from", &one.path)(errno)));
             }
             if one.is_leaving {
-                topic_list::remove_copies(b, &one.path);
+                topic_list::remove_copies(fs, &one.path);
             }
-            let found = DataDir::new(&one.path).scan(b).unwrap_or_default().into_iter();
+            let found = DataDir::new(&one.path).scan(fs).unwrap_or_default().into_iter();
             let deleted = found.filter(|it| it.state == DirState::Delete).map(|it| it.path);
             removals.schedule(deleted.collect(), Micros(0), 0);
         }
         while removals.due() != Micros::NEVER {
-            removals.step(b);
+            removals.step(fs);
         }
         Ok(())
     }
@@ -284,36 +284,36 @@ impl Relocation {
 /// Copies the files of a partition. Returns those with unreadable blocks that no start rebuilds.
 /// The copy of such a segment is reported as suspect.
 fn copy_partition<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     from: &Path,
     to: &Path,
 ) -> DirResult<Vec<PathBuf>> {
     let mut worn = Vec::new();
-    b.create_dir(to).map_err(io("creating", to))?;
-    for entry in b.list(from).map_err(io("listing", from))? {
+    fs.create_dir(to).map_err(io("creating", to))?;
+    for entry in fs.list(from).map_err(io("listing", from))? {
         let (path, copy) = (from.join(&entry.name), to.join(&entry.name));
         if entry.is_dir {
-            worn.extend(copy_partition(b, &path, &copy)?);
+            worn.extend(copy_partition(fs, &path, &copy)?);
             continue;
         }
-        let unreadable = copy_file(b, &path, &copy).map_err(io("copying", &path))?;
+        let unreadable = copy_file(fs, &path, &copy).map_err(io("copying", &path))?;
         for suspect in unreadable.ranges().filter_map(|bytes| Suspect::in_file(&path, bytes)) {
             let report = to.join(suspect.file_name());
-            NewFile::write(b, &report, |_, _| Ok(())).map_err(io("creating", &report))?;
+            NewFile::write(fs, &report, |_, _| Ok(())).map_err(io("creating", &report))?;
         }
         let is_rebuilt = SegmentFile::parse(&entry.name).is_some_and(|it| {
             matches!(it.kind, FileKind::OffsetIndex | FileKind::TimeIndex | FileKind::Snapshot)
         });
         worn.extend((!is_rebuilt && unreadable.ranges().next().is_some()).then_some(path));
     }
-    b.sync_dir(to).map_err(io("syncing", to)).map(|()| worn)
+    fs.sync_dir(to).map_err(io("syncing", to)).map(|()| worn)
 }
 
 /// Begins `epoch`, or a higher one if the log has that, at the end of a restored log.
-fn begin_epoch<I: Io>(b: &mut BlockingFs<'_, I>, dir: &Path, epoch: i32, end: i64) -> DirResult {
+fn begin_epoch<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path, epoch: i32, end: i64) -> DirResult {
     let path = dir.join(EPOCHS_FILE);
-    let bytes = b.read_file(&path, usize::MAX).map_err(io("reading", &path))?;
+    let bytes = fs.read_file(&path, usize::MAX).map_err(io("reading", &path))?;
     let mut epochs = EpochCache::parse(&bytes.unwrap_or_default()).unwrap_or_default();
     epochs.assign(epoch.max(epochs.latest().map_or(0, |it| it.epoch.saturating_add(1))), end);
-    b.replace_file(&path, epochs.render().as_bytes()).map_err(io("writing", &path))
+    fs.replace_file(&path, epochs.render().as_bytes()).map_err(io("writing", &path))
 }

@@ -38,7 +38,7 @@ pub(super) struct Members {
 
 impl Members {
     pub fn open<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         staying: &[PathBuf],
         leaving: &[PathBuf],
         lock: Locker<'_>,
@@ -48,22 +48,22 @@ impl Members {
         let paths = staying.iter().map(|path| (absolute(path), false));
         for (path, is_leaving) in paths.chain(named.iter().map(|path| (path.clone(), true))) {
             if !all.iter().any(|one| one.path == path) {
-                all.push(Member::open(b, path, is_leaving, lock)?);
+                all.push(Member::open(fs, path, is_leaving, lock)?);
             }
         }
-        let (file_dir, file) = newest_list(b, &all)?;
-        let has_list = |one: &&Member| b.stat(&one.path.join(FILE_NAME)).is_ok();
+        let (file_dir, file) = newest_list(fs, &all)?;
+        let has_list = |one: &&Member| fs.stat(&one.path.join(FILE_NAME)).is_ok();
         let was_interrupted = all.iter().filter(has_list).count() > 1
             || all.iter().any(|one| one.loaded.as_ref().is_some_and(LoadedDir::has_arrivals));
         let mut members = Members { all, file, file_dir, was_interrupted, named };
-        members.check(b)?;
+        members.check(fs)?;
         let mut loaded =
             Vec::from_iter(members.all.iter_mut().filter_map(|one| one.loaded.as_mut()));
-        arrivals::settle(b, &mut loaded, &members.file).map_err(|error| error.to_string())?;
+        arrivals::settle(fs, &mut loaded, &members.file).map_err(|error| error.to_string())?;
         Ok(members)
     }
 
-    fn check<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<(), String> {
+    fn check<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<(), String> {
         let ids = BTreeSet::from_iter(
             self.all.iter().filter_map(|one| one.meta.as_ref()?.cluster_id.as_ref()),
         );
@@ -95,10 +95,10 @@ impl Members {
             self.all.iter().filter_map(|one| Some((&*one.path, one.meta.as_ref()?.directory_id?)));
         let (own, others): (Vec<_>, Vec<_>) = ids.partition(|(path, _)| *path == self.file_dir);
         for first in own {
-            topic_list::check_not_replaced(b, first, &self.file, &others)
+            topic_list::check_not_replaced(fs, first, &self.file, &others)
                 .map_err(|error| error.to_string())?;
         }
-        let has_original = b.stat(&self.file_dir.join(FILE_NAME)).is_ok();
+        let has_original = fs.stat(&self.file_dir.join(FILE_NAME)).is_ok();
         if self.named.is_empty() && !(has_original && self.file_dir == self.all[0].path) {
             return Err(
                 "the first --data-dir has no topic file: give them in the server's order".into()
@@ -170,13 +170,13 @@ impl Members {
 
 impl Member {
     fn open<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         path: PathBuf,
         is_leaving: bool,
         lock: Locker<'_>,
     ) -> Result<Member, String> {
         // A mistyped path must not send a drive's data to the root file system.
-        if !is_leaving && let Err(errno) = b.stat(&path) {
+        if !is_leaving && let Err(errno) = fs.stat(&path) {
             return Err(format!(
                 "{}: {errno}; mount or create a new directory first",
                 path.display()
@@ -189,7 +189,7 @@ impl Member {
         };
         let mut member =
             Member { path, is_leaving, loaded: None, meta: None, failure: None, _lock };
-        match member.read(b) {
+        match member.read(fs) {
             Err(why) if !is_leaving => return Err(why),
             Ok(()) if is_leaving && member.meta.is_none() => {
                 member.failure = Some(format!("it has no {META}"))
@@ -199,21 +199,21 @@ impl Member {
         Ok(member)
     }
 
-    fn read<I: Io>(&mut self, b: &mut BlockingFs<'_, I>) -> Result<(), String> {
+    fn read<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Result<(), String> {
         let path = &self.path;
-        if b.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
+        if fs.stat(&path.join(UNFINISHED_MARKER)).is_ok() {
             return Err(format!(
                 "{} belongs to a standby or an unfinished restore",
                 path.display()
             ));
         }
-        let _read_reports_errors = copies::refresh(b, &[path], META);
-        self.meta = DataDir::new(path).read_meta(b).map_err(|error| error.to_string())?;
+        let _read_reports_errors = copies::refresh(fs, &[path], META);
+        self.meta = DataDir::new(path).read_meta(fs).map_err(|error| error.to_string())?;
         let Some(meta) = &self.meta else { return Ok(()) };
         let id = meta.directory_id.ok_or_else(|| {
             format!("{} has no directory.id: start the server on it once", path.display())
         })?;
-        self.loaded = Some(LoadedDir::read(b, path, id).map_err(|error| error.to_string())?);
+        self.loaded = Some(LoadedDir::read(fs, path, id).map_err(|error| error.to_string())?);
         Ok(())
     }
 
@@ -227,19 +227,19 @@ impl Member {
 
 /// Returns the newest topic file, or else the newest copy, with its directory.
 fn newest_list<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     all: &[Member],
 ) -> Result<(PathBuf, TopicFile), String> {
     let (known, mut lists) =
         (Vec::from_iter(all.iter().filter(|one| one.meta.is_some())), Vec::new());
     for one in &known {
-        match topic_list::read(b, &[&one.path]) {
+        match topic_list::read(fs, &[&one.path]) {
             Err(error) if !one.is_leaving => return Err(error.to_string()),
             read => lists.extend(read.ok().flatten().map(|file| (one.path.clone(), file))),
         }
     }
     let paths: Vec<&Path> = known.iter().map(|one| one.path.as_path()).collect();
-    let copy = || topic_list::newest_copy(b, &paths).map(|(dir, file)| (dir.to_path_buf(), file));
+    let copy = || topic_list::newest_copy(fs, &paths).map(|(dir, file)| (dir.to_path_buf(), file));
     lists.into_iter().max_by_key(|(_, file)| file.generation).or_else(copy).ok_or_else(|| {
         "none of these directories has the topic file or a copy of it: name all that the server \
          keeps with --data-dir. If the only list is lost, start the server with the others, and it \

@@ -55,13 +55,13 @@ pub struct Relocation {
 impl Relocation {
     /// Plans to move the partitions with these directory names to `to`, which is one of `dirs`.
     pub fn of_partitions<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         dirs: &[PathBuf],
         names: &[String],
         to: &Path,
         lock: Locker<'_>,
     ) -> Result<Relocation, String> {
-        let members = Members::open(b, dirs, &[], lock)?;
+        let members = Members::open(fs, dirs, &[], lock)?;
         let to = members
             .staying()
             .find(|one| one.path == absolute(to))
@@ -77,7 +77,7 @@ impl Relocation {
             if found.path != to {
                 moves.push(DirMove {
                     to: to.clone(),
-                    ..moved_from(b, &members.file, found, topic, partition as u32)
+                    ..moved_from(fs, &members.file, found, topic, partition as u32)
                 });
             }
         }
@@ -87,12 +87,12 @@ impl Relocation {
     /// Plans to remove the `leaving` directories. Their partitions go to the `staying` ones. A path
     /// may be in both lists, if an empty drive has replaced the old one.
     pub fn of_removal<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         staying: &[PathBuf],
         leaving: &[PathBuf],
         lock: Locker<'_>,
     ) -> Result<Relocation, String> {
-        let members = Members::open(b, staying, leaving, lock)?;
+        let members = Members::open(fs, staying, leaving, lock)?;
         let (file, named, removed) =
             (&members.file, members.named_numbers(), members.removed_numbers());
         let mut moves = Vec::new();
@@ -103,7 +103,7 @@ impl Relocation {
                     listed.is_some_and(|it| named.contains(&it) || file.directory(it).is_none());
                 match members.holder(&topic.name, index) {
                     Some(found) if found.is_leaving => {
-                        moves.push(moved_from(b, file, found, &topic.name, index))
+                        moves.push(moved_from(fs, file, found, &topic.name, index))
                     }
                     None if is_given_up => moves.push(DirMove {
                         topic: topic.name.clone(),
@@ -125,7 +125,7 @@ impl Relocation {
                 listed.join(", ")
             ));
         }
-        choose_destinations(b, &members, &mut moves);
+        choose_destinations(fs, &members, &mut moves);
         Ok(Relocation { notes: members.notes(), moves, members, removed })
     }
 
@@ -147,14 +147,14 @@ impl Relocation {
 
 /// A move without its destination, for a partition that `from` holds.
 fn moved_from<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     file: &TopicFile,
     from: &Member,
     topic: &str,
     index: u32,
 ) -> DirMove {
     let dir = from.path.join(crate::format::name::dir_name(topic, index as i32));
-    let entries = b.list(&dir).unwrap_or_default();
+    let entries = fs.list(&dir).unwrap_or_default();
     DirMove {
         topic: topic.to_owned(),
         topic_id: topic_id(&file.topics[file.position(topic)].id),
@@ -163,16 +163,20 @@ fn moved_from<I: Io>(
         to: PathBuf::new(),
         bytes: entries
             .iter()
-            .filter_map(|entry| b.stat(&dir.join(&entry.name)).ok())
+            .filter_map(|entry| fs.stat(&dir.join(&entry.name)).ok())
             .map(|it| it.len)
             .sum(),
     }
 }
 
 /// Gives each partition the directory with the fewest, among those that it does not nearly fill.
-fn choose_destinations<I: Io>(b: &mut BlockingFs<'_, I>, members: &Members, moves: &mut [DirMove]) {
+fn choose_destinations<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    members: &Members,
+    moves: &mut [DirMove],
+) {
     let staying = Vec::from_iter(members.staying());
-    let mut free = Vec::from_iter(staying.iter().map(|one| b.io.usable_bytes(&one.path)));
+    let mut free = Vec::from_iter(staying.iter().map(|one| fs.io.usable_bytes(&one.path)));
     let count = |one: &&Member| one.loaded.as_ref().map_or(0, |dir| dir.partitions().len());
     let mut counts = Vec::from_iter(staying.iter().map(count));
     for one in moves {

@@ -18,7 +18,7 @@ const NAMED_MAX: usize = 10;
 pub type FileLosses = (PathBuf, Vec<(&'static str, String)>);
 
 impl Repair {
-    pub fn losses<I: Io>(&self, b: &mut BlockingFs<'_, I>) -> Result<Vec<FileLosses>, String> {
+    pub fn losses<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<Vec<FileLosses>, String> {
         let journal = |(path, pos): &(PathBuf, u64)| {
             let lost = "the commits in that block. After a power cut, they may have had the only \
                         copy of acked records of any partition in this directory";
@@ -37,11 +37,11 @@ impl Repair {
                 for range in &segment.ranges {
                     lines.extend(range_losses(segment, range));
                     lines.extend(
-                        key_losses(b, partition, segment, range)?.map(|text| ("keys", text)),
+                        key_losses(fs, partition, segment, range)?.map(|text| ("keys", text)),
                     );
                 }
                 let texts =
-                    segment.has_loss().then(|| transaction_losses(b, &partition.log, segment));
+                    segment.has_loss().then(|| transaction_losses(fs, &partition.log, segment));
                 lines.extend(texts.into_iter().flatten().map(|text| ("txns", text)));
                 all.push((segment_path(&partition.log, segment), lines));
             }
@@ -83,13 +83,13 @@ fn range_losses(segment: &DamagedSegment, range: &DamagedRange) -> Vec<(&'static
 }
 
 fn key_losses<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     partition: &PartitionRepair,
     segment: &DamagedSegment,
     range: &DamagedRange,
 ) -> Result<Option<String>, String> {
     let Some(lost) = range.lost().filter(|_| partition.is_compacted) else { return Ok(None) };
-    let found = repair::lost_keys(b, &partition.log, segment, range);
+    let found = repair::lost_keys(fs, &partition.log, segment, range);
     let LostKeys { records, without_successor: keys } = found.map_err(|error| error.to_string())?;
     let effect = match partition.topic.as_str() {
         OFFSETS_TOPIC => "A consumer group may resume at an older offset, or without one",
@@ -112,11 +112,11 @@ fn key_losses<I: Io>(
 }
 
 fn transaction_losses<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
 ) -> Vec<String> {
-    let losses = repair::transaction_losses(b, log, segment);
+    let losses = repair::transaction_losses(fs, log, segment);
     let producers = |ids: &std::collections::BTreeSet<i64>| names(ids.iter().map(i64::to_string));
     let mut lines = Vec::new();
     if !losses.producers.is_empty() {

@@ -68,7 +68,7 @@ pub struct RepairOutcome {
 impl Repair {
     /// Surveys the partition with the directory name `only`, or else all and the journal.
     pub fn survey<I: Io>(
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         data_dir: &Path,
         only: Option<&str>,
     ) -> Result<Repair, String> {
@@ -77,26 +77,29 @@ impl Repair {
             Repair { data_dir: data_dir.into(), journals: Vec::new(), partitions: Vec::new() },
         );
 
-        let file = topic_list::read(b, &[data_dir]).ok().flatten();
+        let file = topic_list::read(fs, &[data_dir]).ok().flatten();
         let file =
-            file.or_else(|| Some(topic_list::newest_copy(b, &[data_dir])?.1)).unwrap_or_default();
+            file.or_else(|| Some(topic_list::newest_copy(fs, &[data_dir])?.1)).unwrap_or_default();
         let mut journaled = JournaledSegments::new();
         let unreadable =
-            read_journals(b, data_dir, &mut journaled).map_err(|error| error.to_string())?;
+            read_journals(fs, data_dir, &mut journaled).map_err(|error| error.to_string())?;
         repair.journals = if only.is_some() { Vec::new() } else { unreadable };
         // A moved partition's entries stay in its old directory, which may be gone.
-        file.directories.iter().for_each(|other| _ = read_journals(b, &other.path, &mut journaled));
+        file.directories
+            .iter()
+            .for_each(|other| _ = read_journals(fs, &other.path, &mut journaled));
         let [points, cleaned] = [Checkpoint::RecoveryPoint, Checkpoint::Cleaner]
-            .map(|which| dir.read_checkpoint(b, which).unwrap_or_default());
-        let is_clean = dir.has_clean_marker(b);
+            .map(|which| dir.read_checkpoint(fs, which).unwrap_or_default());
+        let is_clean = dir.has_clean_marker(fs);
         let is_wanted = |one: &PartitionPath| {
             one.state == DirState::Current && only.is_none_or(|name| one.path.ends_with(name))
         };
-        for found in dir.scan(b).map_err(|error| error.to_string())?.into_iter().filter(is_wanted) {
+        for found in dir.scan(fs).map_err(|error| error.to_string())?.into_iter().filter(is_wanted)
+        {
             let PartitionPath { topic, partition, path, .. } = found;
             let (row, index, stored) =
                 ((topic.clone(), partition), partition as u32, file.find(&topic));
-            let topic_id = id_of(b, &path, &file, &topic);
+            let topic_id = id_of(fs, &path, &file, &topic);
             let key = topic_id.map(|id| PartitionKey::new(id.into_bytes(), &topic, index));
             let log = StoppedLog {
                 dir: path,
@@ -106,7 +109,7 @@ impl Repair {
                 journaled: key.and_then(|key| journaled.get(&key).cloned()).unwrap_or_default(),
             };
             let segments =
-                repair::survey(b, &log, only.is_some()).map_err(|error| error.to_string())?;
+                repair::survey(fs, &log, only.is_some()).map_err(|error| error.to_string())?;
             let policy = stored.and_then(|topic| topic.configs.get("cleanup.policy"));
             let is_compacted = is_internal_topic(&topic)
                 || policy.map_or(cleaned.contains_key(&row), |it| it.contains("compact"));
@@ -129,13 +132,13 @@ impl Repair {
     /// Repairs each file that loses nothing by it, and the others too if `accepts_loss`.
     pub fn apply<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         accepts_loss: bool,
     ) -> Result<RepairOutcome, String> {
         let mut outcome = RepairOutcome::default();
         for (path, _) in &self.journals {
             if accepts_loss {
-                let kept = self.give_up_commits(b, path).map_err(|error| error.to_string())?;
+                let kept = self.give_up_commits(fs, path).map_err(|error| error.to_string())?;
                 outcome.repaired.push((path.clone(), vec![kept]));
                 outcome.awaits_replay = true;
             } else {
@@ -152,7 +155,7 @@ impl Repair {
                     continue;
                 }
                 let kept =
-                    repair::rewrite_segment(b, log, segment).map_err(|error| error.to_string())?;
+                    repair::rewrite_segment(fs, log, segment).map_err(|error| error.to_string())?;
                 outcome.repaired.push((losses::segment_path(log, segment), kept));
             }
         }
@@ -163,32 +166,32 @@ impl Repair {
     /// file. Returns the original's new name.
     fn give_up_commits<I: Io>(
         &self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         path: &Path,
     ) -> super::DirResult<PathBuf> {
-        let mut bytes = JournalBytes::read(b, path)?.bytes;
+        let mut bytes = JournalBytes::read(fs, path)?.bytes;
         journal::mark_damaged(&mut bytes);
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let named =
             |number: u32| self.data_dir.join(format!("ringlog-{name}.unreadable-{number}.damaged"));
-        let linked = (1..100).map(named).map(|kept| b.io.link(path, &kept).map(|()| kept));
+        let linked = (1..100).map(named).map(|kept| fs.io.link(path, &kept).map(|()| kept));
         let kept = linked.into_iter().find(|linked| *linked != Err(Errno::EEXIST));
         let kept = kept.unwrap_or(Err(Errno::EEXIST)).map_err(io("setting aside", path))?;
-        b.sync_dir(&self.data_dir).map_err(io("syncing", &self.data_dir))?;
-        b.replace_file(path, &bytes).map_err(io("writing", path)).map(|()| kept)
+        fs.sync_dir(&self.data_dir).map_err(io("syncing", &self.data_dir))?;
+        fs.replace_file(path, &bytes).map_err(io("writing", path)).map(|()| kept)
     }
 }
 
 /// Adds the segments that a directory's journal has entries for. Returns its files with an
 /// unreadable block that may hide a commit.
 fn read_journals<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     data_dir: &Path,
     segments: &mut JournaledSegments,
 ) -> super::DirResult<Vec<(PathBuf, u64)>> {
     let mut unreadable = Vec::new();
-    for path in journal_replay::list(b, &data_dir.join(journal::DIR_NAME))?.unwrap_or_default() {
-        let read = JournalBytes::read(b, &path)?;
+    for path in journal_replay::list(fs, &data_dir.join(journal::DIR_NAME))?.unwrap_or_default() {
+        let read = JournalBytes::read(fs, &path)?;
         for entry in JournalFile::parse(&read.bytes).unwrap_or_default().entries() {
             segments.entry(entry.head.partition).or_default().insert(entry.head.segment);
         }
@@ -198,12 +201,12 @@ fn read_journals<I: Io>(
 }
 
 fn id_of<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     file: &TopicFile,
     topic: &str,
 ) -> Option<Uuid> {
-    let metadata = b.read_file(&dir.join(METADATA_NAME), METADATA_BYTES_MAX).ok().flatten();
+    let metadata = fs.read_file(&dir.join(METADATA_NAME), METADATA_BYTES_MAX).ok().flatten();
     let own = metadata.and_then(|bytes| parse_partition_metadata(&bytes).ok());
     own.or_else(|| Some(topic_id(&file.find(topic)?.id)))
 }

@@ -33,32 +33,32 @@ impl SimulatedOperator {
     /// Repairs a data directory, or `only` this partition in it. Returns true if it is to be
     /// repeated after a start.
     pub fn repair(&self, dir: &Path, only: Option<&str>) -> Result<bool, String> {
-        self.with_fs(|b| {
-            let mut repair = Repair::survey(b, dir, only)?;
+        self.with_fs(|fs| {
+            let mut repair = Repair::survey(fs, dir, only)?;
             self.with_store(async |store| take_copies(store, &mut repair).await.map(drop))?;
-            repair.losses(b)?;
-            let outcome = repair.apply(b, self.accepts_loss)?;
+            repair.losses(fs)?;
+            let outcome = repair.apply(fs, self.accepts_loss)?;
             (outcome.refused == 0).then_some(outcome.awaits_replay).ok_or("a loss".into())
         })
     }
 
     pub fn move_partitions(&self, names: &[String], to: &Path) -> Result<(), String> {
-        self.with_fs(|b| {
+        self.with_fs(|fs| {
             let dirs = &self.server.data_dirs;
-            let relocation = Relocation::of_partitions(b, dirs, names, to, &mut |_| Ok(None))?;
-            relocation.apply(b, self.accepts_loss, &mut |_| ()).map(drop)
+            let relocation = Relocation::of_partitions(fs, dirs, names, to, &mut |_| Ok(None))?;
+            relocation.apply(fs, self.accepts_loss, &mut |_| ()).map(drop)
         })
     }
 
     pub fn remove_dir(&self, dir: PathBuf) -> Result<(), String> {
-        self.with_fs(|b| {
+        self.with_fs(|fs| {
             let dirs = &self.server.data_dirs;
-            let mut relocation = Relocation::of_removal(b, dirs, &[dir], &mut |_| Ok(None))?;
+            let mut relocation = Relocation::of_removal(fs, dirs, &[dir], &mut |_| Ok(None))?;
             if relocation.has_loss() {
                 self.accepts_loss.then_some(()).ok_or("a loss")?;
                 self.with_store(async |store| find_copies(store, &mut relocation, true).await)?;
             }
-            relocation.apply(b, self.accepts_loss, &mut |_| ()).map(drop)
+            relocation.apply(fs, self.accepts_loss, &mut |_| ()).map(drop)
         })
     }
 

@@ -258,9 +258,9 @@ fn readers_are_told_of_a_missing_segment() {
     let (gone, next) = (bases.remove(2), bases[2]);
     let kept = world.read_file(file(gone, "log")).unwrap();
     let mut io = world.engine();
-    let mut b = BlockingFs::new(&mut io, Pool::new(1 << 20));
-    b.unlink(&file(gone, "log")).unwrap();
-    b.sync_dir(&log_dir()).unwrap();
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    fs.unlink(&file(gone, "log")).unwrap();
+    fs.sync_dir(&log_dir()).unwrap();
     for clean in [true, false, true] {
         let params = OpenParams { clean, recovery_point: Some(end), ..params(config.clone()) };
         let (mut driver, said) = warnings(|| open(&world, params));

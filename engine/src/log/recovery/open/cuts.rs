@@ -17,11 +17,11 @@ impl<I: Io> Recovery<'_, '_, I> {
         while let [first, second, ..] = &listing.logs[..] {
             let begun = self.params.log_start.max(self.params.recovery_point);
             let after = self.params.clean || begun >= Some(second.base);
-            if first.len > 0 || !after || self.gaps.allows_empty(self.b, self.dir, first)? {
+            if first.len > 0 || !after || self.gaps.allows_empty(self.fs, self.dir, first)? {
                 break;
             }
             let (base, fault) = (first.base, Fault::Stray);
-            let side_file = Some(cut::cut_segment(self.b, self.dir, base, fault.reason())?);
+            let side_file = Some(cut::cut_segment(self.fs, self.dir, base, fault.reason())?);
             let path = path_of(self.dir, base, FileKind::Log);
             self.report.cuts.push(RecoveryCut { path, pos: 0, bytes: 0, fault, side_file });
             listing.logs.remove(0);
@@ -37,13 +37,13 @@ impl<I: Io> Recovery<'_, '_, I> {
             && let Some(base) = self.segments.front().filter(is_empty).map(|first| first.base)
         {
             if let Some(log) = logs.iter().find(|log| log.base == base && log.len == 0)
-                && self.gaps.allows_empty(self.b, self.dir, log)?
+                && self.gaps.allows_empty(self.fs, self.dir, log)?
             {
                 break;
             }
             let path = path_of(self.dir, base, FileKind::Log);
             if let Some(file) = self.segments.pop_front().and_then(|first| first.file) {
-                self.b.close(file).map_err(OpenError::io("closing", &path))?;
+                self.fs.close(file).map_err(OpenError::io("closing", &path))?;
             }
             self.cut_segment(base, 0, Fault::Stray)?;
         }
@@ -63,7 +63,7 @@ impl<I: Io> Recovery<'_, '_, I> {
     fn cut_segment(&mut self, base: Offset, bytes: u64, fault: Fault) -> Result<(), OpenError> {
         let mut side_file = None;
         if self.reserve_side_bytes(bytes) {
-            let saved = cut::cut_segment(self.b, self.dir, base, fault.reason());
+            let saved = cut::cut_segment(self.fs, self.dir, base, fault.reason());
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
@@ -82,7 +82,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         let at = cut::CutPoint { base, pos: end.pos, reason: fault.reason() };
         let mut side_file = None;
         if !self.report.read_only && self.reserve_side_bytes(bytes) {
-            let saved = cut::cut_tail(self.b, self.dir, at, cursor.file, cursor.used_len());
+            let saved = cut::cut_tail(self.fs, self.dir, at, cursor.file, cursor.used_len());
             side_file = self.unless_full(saved)?;
         }
         let path = path_of(self.dir, base, FileKind::Log);
@@ -112,7 +112,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         while let Some(segment) = self.segments.pop_back() {
             let path = path_of(self.dir, segment.base, FileKind::Log);
             if let Some(file) = segment.file {
-                self.b.close(file).map_err(OpenError::io("closing", &path))?;
+                self.fs.close(file).map_err(OpenError::io("closing", &path))?;
             }
             self.cut_segment(segment.base, segment.end.pos, Fault::BeforeStart { log_start })?;
         }

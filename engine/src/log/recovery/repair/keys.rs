@@ -31,7 +31,7 @@ pub struct LostKeys {
 }
 
 pub fn lost_keys<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
     range: &DamagedRange,
@@ -43,7 +43,7 @@ pub fn lost_keys<I: Io>(
         return Ok(lost);
     }
     let mut bytes = vec![0; (damage.end_pos - pos).min(BYTES_MAX) as usize];
-    with_file(b, &path, |b, file| UnreadableBlocks::default().read_at(b, file, pos, &mut bytes))
+    with_file(fs, &path, |fs, file| UnreadableBlocks::default().read_at(fs, file, pos, &mut bytes))
         .map_err(OpenError::io("reading", &path))?;
     // Zeros in place of an unreadable block would pass for keys.
     if !damage.is_unreadable() {
@@ -52,10 +52,10 @@ pub fn lost_keys<I: Io>(
             lost.without_successor.insert(key.to_vec());
         });
     }
-    for files in listing::find(b, &log.dir)?.logs.iter().filter(|files| files.base >= segment.base)
+    for files in listing::find(fs, &log.dir)?.logs.iter().filter(|files| files.base >= segment.base)
     {
         let path = path_of(&log.dir, files.base, FileKind::Log);
-        remove_later(b, log, files, damage.next, &mut lost.without_successor)
+        remove_later(fs, log, files, damage.next, &mut lost.without_successor)
             .map_err(OpenError::io("reading", path))?;
     }
     Ok(lost)
@@ -64,19 +64,19 @@ pub fn lost_keys<I: Io>(
 /// Removes the keys that a segment has from the offset `from` on, outside of transactions, which
 /// may be aborted.
 fn remove_later<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     files: &LogFiles,
     from: Offset,
     keys: &mut BTreeSet<Vec<u8>>,
 ) -> Result<(), Errno> {
-    with_file(b, &path_of(&log.dir, files.base, FileKind::Log), |b, file| {
+    with_file(fs, &path_of(&log.dir, files.base, FileKind::Log), |fs, file| {
         let flushed = log.recovery_point.unwrap_or_default().max(from);
         let order = OffsetBounds { base: files.base, next_base: None, flushed };
         let cursor = FileCursor::tolerant(file, files.len, UnreadableBlocks::default());
         let mut scan = DamageScan::new(&log.dir, cursor, order);
         while !keys.is_empty()
-            && let Some(item) = scan.next(b)?
+            && let Some(item) = scan.next(fs)?
         {
             if let ScanItem::Batch { pos, header } = item
                 && header.base_offset >= from.get()
@@ -84,7 +84,7 @@ fn remove_later<I: Io>(
                 && header.total_len() as u64 <= BYTES_MAX
             {
                 let mut bytes = vec![0; header.total_len()];
-                b.read_at(file, pos, &mut bytes)?;
+                fs.read_at(file, pos, &mut bytes)?;
                 each_key(&bytes, |key| _ = keys.remove(key));
             }
         }

@@ -27,7 +27,7 @@ const INDEXES: [FileKind; 2] = [FileKind::OffsetIndex, FileKind::TimeIndex];
 
 /// Gives up the segment's lost ranges, and restores the others. Returns the side files.
 pub fn rewrite_segment<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
 ) -> Result<Vec<PathBuf>, OpenError> {
@@ -35,69 +35,72 @@ pub fn rewrite_segment<I: Io>(
     let path = path_of(dir, base, FileKind::Log);
     let new = SegmentFile { offset: base.get(), kind: FileKind::Log, state: FileState::Cleaned };
     let new = dir.join(new.to_string());
-    let stored_epochs = epochs::read(b, dir, 0)?.unwrap_or_default();
-    write_log(b, log, segment, &stored_epochs, &new).map_err(OpenError::io("writing", &new))?;
-    let indexes = build_indexes(b, log, segment, &new).map_err(OpenError::io("checking", &new))?;
-    let side_files = set_aside(b, dir, segment).map_err(OpenError::io("setting aside", &path))?;
-    begin_epoch_if_needed(b, dir, segment, stored_epochs)?;
-    note_change_for_uploader(b, dir, segment)?;
+    let stored_epochs = epochs::read(fs, dir, 0)?.unwrap_or_default();
+    write_log(fs, log, segment, &stored_epochs, &new).map_err(OpenError::io("writing", &new))?;
+    let indexes = build_indexes(fs, log, segment, &new).map_err(OpenError::io("checking", &new))?;
+    let side_files = set_aside(fs, dir, segment).map_err(OpenError::io("setting aside", &path))?;
+    begin_epoch_if_needed(fs, dir, segment, stored_epochs)?;
+    note_change_for_uploader(fs, dir, segment)?;
     if segment.is_journaled {
-        update_list(b, dir, segment)?;
+        update_list(fs, dir, segment)?;
     }
     let index_paths = INDEXES.map(|kind| path_of(dir, base, kind));
     // A new index would tell recovery that the segments before it were flushed.
-    let had_indexes = index_paths.iter().any(|path| b.stat(path).is_ok());
+    let had_indexes = index_paths.iter().any(|path| fs.stat(path).is_ok());
     // The indexes of a missing segment are its only trace, until its file is back.
     if segment.len.is_some() {
-        index_paths.iter().try_for_each(|path| remove_file(b, path))?;
+        index_paths.iter().try_for_each(|path| remove_file(fs, path))?;
     }
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
-    b.rename(&new, &path).map_err(OpenError::io("renaming", &new))?;
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
+    fs.rename(&new, &path).map_err(OpenError::io("renaming", &new))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))?;
     for (path, bytes) in index_paths.iter().zip(indexes).filter(|_| had_indexes) {
-        b.replace_file(path, &bytes).map_err(OpenError::io("writing", path))?;
+        fs.replace_file(path, &bytes).map_err(OpenError::io("writing", path))?;
     }
-    update_list(b, dir, segment).map(|()| side_files)
+    update_list(fs, dir, segment).map(|()| side_files)
 }
 
 fn write_log<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
     epochs: &EpochCache,
     new: &Path,
 ) -> Result<(), Errno> {
-    let markers = transaction_losses(b, log, segment).markers;
+    let markers = transaction_losses(fs, log, segment).markers;
     let replacement = |range: &DamagedRange| {
         let lost = range.lost().filter(|_| !segment.is_journaled).unwrap_or_default();
         [range.copy.clone(), filler::batches(lost, &markers, epochs.entries(), range.timestamp)]
             .concat()
     };
     let old = path_of(&log.dir, segment.base, FileKind::Log);
-    NewFile::write(b, new, |b, into| {
+    NewFile::write(fs, new, |fs, into| {
         if segment.len.is_none() {
-            return segment.ranges.iter().try_for_each(|range| into.append(b, &replacement(range)));
+            return segment
+                .ranges
+                .iter()
+                .try_for_each(|range| into.append(fs, &replacement(range)));
         }
-        with_file(b, &old, |b, file| {
+        with_file(fs, &old, |fs, file| {
             let (mut pos, mut unreadable) = (0, UnreadableBlocks::default());
             for range in &segment.ranges {
-                unreadable.copy(b, file, pos..range.damage.pos, into)?;
-                into.append(b, &replacement(range))?;
+                unreadable.copy(fs, file, pos..range.damage.pos, into)?;
+                into.append(fs, &replacement(range))?;
                 let copy_end = range.damage.pos + range.copy.len() as u64;
                 pos = if segment.is_journaled { copy_end } else { range.damage.end_pos };
             }
-            unreadable.copy(b, file, pos..segment.kept_len, into)
+            unreadable.copy(fs, file, pos..segment.kept_len, into)
         })?;
         // Retention goes by this time too.
-        let modified_ms = b.stat(&old)?.modified_ms;
-        b.io.set_modified(new, modified_ms)
+        let modified_ms = fs.stat(&old)?.modified_ms;
+        fs.io.set_modified(new, modified_ms)
     })
 }
 
 /// Reads the new file back, and returns its indexes. Fails if it has damage that the survey has not
 /// seen, because a further sector has become unreadable since.
 fn build_indexes<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
     new: &Path,
@@ -108,11 +111,11 @@ fn build_indexes<I: Io>(
         let mut known = segment.ranges.iter().filter(|_| segment.is_journaled);
         known.any(|range| range.damage.pos <= found.pos && found.end_pos <= range.damage.end_pos)
     };
-    with_file(b, new, |b, file| {
-        let mut scan = DamageScan::new(&log.dir, FileCursor::new(file, b.len(file)?), order);
+    with_file(fs, new, |fs, file| {
+        let mut scan = DamageScan::new(&log.dir, FileCursor::new(file, fs.len(file)?), order);
         let mut builder = IndexBuilder::new(segment.base.get(), log.limits);
         let (mut offsets, mut times) = (Vec::new(), Vec::new());
-        while let Some(item) = scan.next(b)? {
+        while let Some(item) = scan.next(fs)? {
             let entries = match item {
                 ScanItem::Batch { pos, header } => {
                     builder.on_batch(pos, header.last_offset(), header.max_timestamp)
@@ -133,27 +136,27 @@ fn build_indexes<I: Io>(
 /// Saves the damaged bytes. Unreadable ones cannot be copied, so the whole old file gets a second
 /// name then, which also keeps its bad sectors from being used again.
 fn set_aside<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segment: &DamagedSegment,
 ) -> Result<Vec<PathBuf>, Errno> {
     let (base, old) = (segment.base, path_of(dir, segment.base, FileKind::Log));
     if segment.ranges.iter().any(|range| range.damage.is_unreadable()) {
         let side =
-            cut::side_path(b, dir, CutPoint { base, pos: 0, reason: CutReason::Unreadable })?;
-        return b.io.link(&old, &side).map(|()| vec![side]);
+            cut::side_path(fs, dir, CutPoint { base, pos: 0, reason: CutReason::Unreadable })?;
+        return fs.io.link(&old, &side).map(|()| vec![side]);
     }
     let save = |range: &DamagedRange| {
         let Damage { pos, end_pos, reason, .. } = range.damage;
-        let side = cut::side_path(b, dir, CutPoint { base, pos, reason })?;
-        with_file(b, &old, |b, file| cut::copy(b, file, pos, end_pos, &side)).map(|()| side)
+        let side = cut::side_path(fs, dir, CutPoint { base, pos, reason })?;
+        with_file(fs, &old, |fs, file| cut::copy(fs, file, pos, end_pos, &side)).map(|()| side)
     };
     segment.ranges.iter().filter(|_| segment.len.is_some()).map(save).collect()
 }
 
 /// Begins a leader epoch if the log may use lost offsets again, so that consumers notice.
 fn begin_epoch_if_needed<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segment: &DamagedSegment,
     mut cache: EpochCache,
@@ -164,16 +167,16 @@ fn begin_epoch_if_needed<I: Io>(
     let Some((lost, latest)) = lost.zip(cache.latest()) else { return Ok(()) };
     cache.truncate_end(lost.end);
     cache.assign(latest.epoch.saturating_add(1), lost.end);
-    epochs::write(b, dir, &cache)
+    epochs::write(fs, dir, &cache)
 }
 
 /// Lets the uploader replace the bucket's copy, as after compaction. It has the same damage.
 fn note_change_for_uploader<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segment: &DamagedSegment,
 ) -> Result<(), OpenError> {
-    let mut read = |name| b.read_file(&dir.join(name), DOCUMENT_BYTES_MAX).ok().flatten();
+    let mut read = |name| fs.read_file(&dir.join(name), DOCUMENT_BYTES_MAX).ok().flatten();
     let saved = read(SAVED_MANIFEST_FILE).and_then(|bytes| SavedManifest::parse(&bytes).ok());
     let mut rows = saved.iter().flat_map(|saved| &saved.manifest.segments);
     let Some(row) = rows.find(|row| row.base == segment.base.get() && segment.has_loss()) else {
@@ -181,18 +184,18 @@ fn note_change_for_uploader<I: Io>(
     };
     let known = read(COMPACTED_FILE).and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
     let (path, end) = (dir.join(COMPACTED_FILE), row.end.max(known.unwrap_or(0)));
-    b.replace_file(&path, end.to_string().as_bytes()).map_err(OpenError::io("writing", path))
+    fs.replace_file(&path, end.to_string().as_bytes()).map_err(OpenError::io("writing", path))
 }
 
 /// Replaces the segment's rows and reports. Damage that stays is listed, or recovery would take it
 /// for a torn tail and cut all that follows.
 fn update_list<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segment: &DamagedSegment,
 ) -> Result<(), OpenError> {
     let (base, path) = (segment.base.get(), dir.join(damage_file::FILE_NAME));
-    let mut rows = damage::read(b, dir)?.unwrap_or_default();
+    let mut rows = damage::read(fs, dir)?.unwrap_or_default();
     rows.retain(|row| row.base != base);
     rows.extend(segment.ranges.iter().filter(|_| segment.is_journaled).filter_map(|range| {
         let (lost, pos) = (range.lost()?, range.damage.pos + range.copy.len() as u64);
@@ -201,12 +204,12 @@ fn update_list<I: Io>(
     }));
     rows.sort_by_key(|row| (row.base, row.pos));
     if rows.is_empty() {
-        remove_file(b, &path)?;
+        remove_file(fs, &path)?;
     } else {
         let text = damage_file::render(&rows);
-        b.replace_file(&path, text.as_bytes()).map_err(OpenError::io("writing", path))?;
+        fs.replace_file(&path, text.as_bytes()).map_err(OpenError::io("writing", path))?;
     }
-    let reports = listing::side_files(b, dir)?.suspects.into_iter().filter(|one| one.base == base);
-    reports.into_iter().try_for_each(|one| remove_file(b, &dir.join(one.file_name())))?;
-    b.sync_dir(dir).map_err(OpenError::io("syncing", dir))
+    let reports = listing::side_files(fs, dir)?.suspects.into_iter().filter(|one| one.base == base);
+    reports.into_iter().try_for_each(|one| remove_file(fs, &dir.join(one.file_name())))?;
+    fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))
 }

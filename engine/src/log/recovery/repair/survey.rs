@@ -21,17 +21,17 @@ use crate::types::Offset;
 /// Reads the segments in which damage is listed or suspected. If `reads_all` and those are intact,
 /// it reads the others too.
 pub fn survey<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     reads_all: bool,
 ) -> Result<Vec<DamagedSegment>, OpenError> {
-    let listing = listing::find(b, &log.dir)?;
-    let rows = damage::read(b, &log.dir)?.unwrap_or_default();
+    let listing = listing::find(fs, &log.dir)?;
+    let rows = damage::read(fs, &log.dir)?.unwrap_or_default();
     let flushed = damage::flushed(&rows, &listing.logs).max(log.recovery_point).unwrap_or_default();
     let known = rows.iter().map(|row| row.base).chain(listing.suspects.iter().map(|one| one.base));
     let mut known: BTreeSet<i64> = known.chain(log.journaled.iter().copied()).collect();
     // The end of the segment before it tells a missing segment from a leftover index.
-    let orphans = orphaned_bases(b, log, &listing);
+    let orphans = orphaned_bases(fs, log, &listing);
     let before = |base: &Offset| listing.logs.iter().rfind(|files| files.base < *base);
     known.extend(orphans.iter().filter_map(before).map(|files| files.base.get()));
     let mut found = Vec::new();
@@ -41,7 +41,7 @@ pub fn survey<I: Io>(
             let next = listing.logs.get(at + 1).map(|next| next.base);
             let missing = orphans.range(files.base..).next().filter(|base| Some(**base) < next);
             let order = OffsetBounds { base: files.base, next_base: next, flushed };
-            let segment = scan_segment(b, log, files, order)
+            let segment = scan_segment(fs, log, files, order)
                 .map_err(OpenError::io("reading", path_of(&log.dir, files.base, FileKind::Log)))?;
             let missing = missing.filter(|base| segment.end <= **base).zip(next);
             found.extend((!segment.ranges.is_empty()).then_some(segment));
@@ -56,7 +56,7 @@ pub fn survey<I: Io>(
 
 /// The base offsets of the indexes that have entries but no `.log`, between two segments.
 fn orphaned_bases<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     listing: &DirListing,
 ) -> BTreeSet<Offset> {
@@ -65,26 +65,26 @@ fn orphaned_bases<I: Io>(
         matches!(kind, FileKind::OffsetIndex | FileKind::TimeIndex)
             && bases().any(|other| other < *base)
             && bases().any(|other| other > *base)
-            && b.stat(&path_of(&log.dir, *base, *kind)).is_ok_and(|stat| stat.len > 0)
+            && fs.stat(&path_of(&log.dir, *base, *kind)).is_ok_and(|stat| stat.len > 0)
     };
     listing.orphans.iter().filter(is_evidence).map(|(base, _)| *base).collect()
 }
 
 fn scan_segment<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     files: &LogFiles,
     order: OffsetBounds,
 ) -> Result<DamagedSegment, Errno> {
-    with_file(b, &path_of(&log.dir, files.base, FileKind::Log), |b, file| {
-        b.drop_cache(file)?;
+    with_file(fs, &path_of(&log.dir, files.base, FileKind::Log), |fs, file| {
+        fs.drop_cache(file)?;
         let cursor = FileCursor::tolerant(file, files.len, UnreadableBlocks::default());
         let mut scan = DamageScan::new(&log.dir, cursor, order);
         let (mut ranges, mut events, mut timestamp) = (Vec::new(), EventLog::default(), -1);
-        while let Some(item) = scan.next(b)? {
+        while let Some(item) = scan.next(fs)? {
             match item {
                 ScanItem::Batch { pos, header } => {
-                    events.read_batch(b, &mut scan.cursor, pos, &header)?;
+                    events.read_batch(fs, &mut scan.cursor, pos, &header)?;
                     timestamp = header.max_timestamp;
                 }
                 ScanItem::Damage(damage) => {
@@ -96,7 +96,7 @@ fn scan_segment<I: Io>(
             }
         }
         // A torn tail is left to recovery, and preallocated zeros are dropped.
-        let has_tail = scan.cursor.find_used(b, scan.at.pos)? > scan.at.pos;
+        let has_tail = scan.cursor.find_used(fs, scan.at.pos)? > scan.at.pos;
         let is_journaled = log.journaled.contains(&files.base.get());
         Ok(DamagedSegment {
             base: files.base,

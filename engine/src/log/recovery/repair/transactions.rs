@@ -37,14 +37,14 @@ pub(super) struct EventLog {
 impl EventLog {
     pub fn read_batch<I: Io>(
         &mut self,
-        b: &mut BlockingFs<'_, I>,
+        fs: &mut BlockingFs<'_, I>,
         cursor: &mut FileCursor,
         pos: u64,
         header: &BatchHeader,
     ) -> Result<(), Errno> {
         let len =
             Some(header.total_len()).filter(|len| header.is_control() && *len <= MARKER_BYTES_MAX);
-        let bytes = len.map(|len| cursor.bytes(b, pos, len).map(|it| it.get(..len).unwrap_or(it)));
+        let bytes = len.map(|len| cursor.bytes(fs, pos, len).map(|it| it.get(..len).unwrap_or(it)));
         self.note_batch(header, bytes.transpose()?.unwrap_or_default());
         Ok(())
     }
@@ -105,12 +105,12 @@ struct Analysis {
 }
 
 pub fn transaction_losses<I: Io>(
-    b: &mut BlockingFs<'_, I>,
+    fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
 ) -> TransactionLosses {
     let mut read =
-        |base: Offset, kind| b.read_file(&path_of(&log.dir, base, kind), INDEX_BYTES_MAX);
+        |base: Offset, kind| fs.read_file(&path_of(&log.dir, base, kind), INDEX_BYTES_MAX);
     let entries = read(segment.base, FileKind::TxnIndex).ok().filter(|_| segment.len.is_some());
     let by_offset = |entry: Result<AbortedTxn, _>| entry.ok().map(|txn| (txn.last_offset, txn));
     let aborted =
