@@ -1,5 +1,5 @@
 //! Batches, records and indexes that clients or disks may hand to the format layer: limits, hostile
-//! numbers, odd encodings. Each is checked through the public functions of `ringlog_engine::format`.
+//! numbers, odd encodings. Each is checked through the public functions of the engine's `format`.
 
 use crate::support::limits::{LIMITS, NOW};
 use ringlog_engine::format::batch::{

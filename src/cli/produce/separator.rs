@@ -25,7 +25,7 @@ impl Separator {
 #[derive(Clone, Debug)]
 pub(super) struct KeySeparator {
     escaped: Finder<'static>,
-    /// The same text with only `\t` and `\xNN` as escapes, as up to version 0.3.0.
+    /// The same text with only `\t` and `\xNN` as escapes.
     verbatim: Finder<'static>,
     /// The first line that has either reading decides for the one that comes first in it.
     is_verbatim: OnceLock<bool>,

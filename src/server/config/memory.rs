@@ -35,7 +35,7 @@ const KAFKA_REQUEST_BYTES: u64 = 100 * MIB;
 const DECOMPRESSED_BYTES_MAX: u64 = 256 * MIB;
 const POOL_BYTES_MIN: u64 = 6 * MIB;
 const POOL_BYTES_MAX: u64 = 256 * MIB;
-/// Half of this holds offsets and members, enough for all that version 0.2.0 could store.
+/// Half of this holds offsets and members. A lower limit could keep stored groups from loading.
 const GROUPS_BYTES_MAX: u64 = GIB;
 const TRANSACTIONS_BYTES_MAX: u64 = 256 * MIB;
 /// For each cleaner thread.

@@ -422,7 +422,7 @@ fn a_pattern_means_what_it_means_to_a_broker() {
     ];
     let others = [r"\Qeu.*", r"\<eu.*", r"e{01}u.*", r"eu[^\w-.].*", r"\p{Lu}.*", r"(?i:E)U.*"];
     let verdicts = matching.map(|it| (it, 1)).into_iter().chain(others.map(|it| (it, 0)));
-    // A broker refuses this one, but released versions of ringlog take it.
+    // A broker refuses this one, but ringlog takes it.
     for (number, (pattern, count)) in verdicts.chain([(r"(?x) \u0065 u .*", 1)]).enumerate() {
         let mut a = Member::new(&number.to_string(), "a", &[]);
         a.settings.subscribed_topic_regex = Some(pattern.into());

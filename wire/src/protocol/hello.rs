@@ -24,7 +24,7 @@ pub mod features {
     /// The server holds a lease, so a standby may take its place behind the same address.
     pub const FAILOVER: u64 = 64;
     /// A random number drawn at startup, which distinguishes a server from one that runs on a copy
-    /// of its data directory. Versions up to 0.2.0 send 0.
+    /// of its data directory.
     pub const RUN_ID: u64 = 0xffff_ffff << 32;
 }
 

@@ -160,7 +160,7 @@ impl<'a> Message<'a> for StatsResponse<'a> {
     }
 }
 
-/// Asks for the lag of the consumer groups. Versions up to 0.2.0 respond with INVALID_REQUEST.
+/// Asks for the lag of the consumer groups.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct LagRequest {
     /// The response lists up to this many of the largest lags.
