@@ -197,10 +197,6 @@ impl Storage {
         self.shares_syncs
     }
 
-    pub fn for_logs(&self) -> (Prealloc, FlushMethod) {
-        (self.prealloc, self.method)
-    }
-
     pub fn apply(&self, log: LogConfig) -> LogConfig {
         LogConfig {
             direct: self.direct,

@@ -367,7 +367,7 @@ impl Simulation {
             "a start at {:?}, with syncfs from {:?}, {:?}, {:?} and {journal:?}",
             self.world.now(),
             options.syncfs_min,
-            options.storage.for_logs(),
+            options.storage,
             options.limits
         );
         self.scene.placement.borrow_mut().is_starting = true;
