@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{Mutex, MutexGuard};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::{About, Error, Fate, Result};
 use crate::group::RecordSource;
 use crate::group::member::OnDrop;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::core::error::{Error as Cause, ServerError};
+use crate::core::error::{Cause, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::error::Detail;
 

@@ -23,7 +23,7 @@ pub struct ParsedRequest {
 
 /// Why a request frame cannot be served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RequestError {
+pub enum UnservedRequest {
     #[error("this is not a Kafka request: {0}")]
     Header(#[from] Malformed),
     #[error("client {client_id:?} asks for Kafka API {key}, which ringlog does not have")]
@@ -40,34 +40,34 @@ pub enum RequestError {
 impl ParsedRequest {
     /// Parses a request frame, including its length prefix. Trailing bytes are ignored as in a
     /// broker, because librdkafka sends some.
-    pub fn read(frame: &[u8]) -> Result<ParsedRequest, RequestError> {
+    pub fn read(frame: &[u8]) -> Result<ParsedRequest, UnservedRequest> {
         ParsedRequest::read_bounded(frame, ITEMS_MAX)
     }
 
     /// Like [`ParsedRequest::read`], with another bound than [`ITEMS_MAX`].
-    pub fn read_bounded(frame: &[u8], items_max: usize) -> Result<ParsedRequest, RequestError> {
+    pub fn read_bounded(frame: &[u8], items_max: usize) -> Result<ParsedRequest, UnservedRequest> {
         let mut from = Reader::new(frame, items_max);
         let (head, client_id) = read_header(&mut from)?;
         match Request::read(head.api, &mut from) {
             Ok(request) => Ok(ParsedRequest { head, client_id, request }),
-            Err(fault) => Err(RequestError::Body { head, fault }),
+            Err(fault) => Err(UnservedRequest::Body { head, fault }),
         }
     }
 }
 
 /// Reads a request's length prefix and header. Returns the head and the client id.
-pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String), RequestError> {
+pub(crate) fn read_header(from: &mut Reader<'_>) -> Result<(RequestHead, String), UnservedRequest> {
     from.field::<i32>("the length")?;
     let (key, version) = (from.field("the API key")?, from.field("the version")?);
     let correlation = from.field("the correlation id")?;
     // The client id has a two-byte length even in flexible versions.
     let client_id = from.field::<Option<String>>("the client id")?.unwrap_or_default();
     let Some(api) = ApiKey::from_wire(key) else {
-        return Err(RequestError::Api { key, client_id });
+        return Err(UnservedRequest::Api { key, client_id });
     };
     let head = RequestHead { api, version, correlation };
     if !api.versions().contains(&version) {
-        return Err(RequestError::Version { head, client_id });
+        return Err(UnservedRequest::Version { head, client_id });
     }
     head.request_layout().skip_tags(from)?;
     Ok((head, client_id))

@@ -33,5 +33,5 @@ pub use code::Code;
 pub use fetch_writer::{FetchResponseWriter, IdlePartition};
 pub use field::{EncodedFrame, ITEMS_MAX, Malformed, RecordsRange, SecretBytes, TopicId};
 pub use flat_produce::{FlatProduceRequest, FlatProduceResponse};
-pub use frame::{ParsedRequest, RequestError, RequestHead};
+pub use frame::{ParsedRequest, RequestHead, UnservedRequest};
 pub use produce_stream::{ProduceStep, ProduceStream};

@@ -3,7 +3,7 @@
 
 use crate::api::ApiKey;
 use crate::field::{Malformed, Reader, RecordsRange, TopicId, Width};
-use crate::frame::{RequestError, RequestHead, read_header};
+use crate::frame::{RequestHead, UnservedRequest, read_header};
 use crate::messages::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
 /// The most bytes between two partitions' records. A header with maximal strings fits.
@@ -56,7 +56,7 @@ impl ProduceStream {
 
     /// Parses the next step from `received`, which starts after the previous step's payload. `None`
     /// means that more bytes are needed; the state is then unchanged.
-    pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, RequestError> {
+    pub fn next(&mut self, received: &[u8]) -> Result<Option<ProduceStep>, UnservedRequest> {
         let needed = self.bytes_left.min(FIELDS_BYTES_MAX);
         let mut after = self.clone();
         match after.step(received.get(..needed).unwrap_or(received)) {
@@ -65,21 +65,23 @@ impl ProduceStream {
                 Ok(Some(step))
             }
             // A malformed field is indistinguishable from one that has not arrived yet.
-            Err(RequestError::Header(_) | RequestError::Body { .. }) if received.len() < needed => {
+            Err(UnservedRequest::Header(_) | UnservedRequest::Body { .. })
+                if received.len() < needed =>
+            {
                 Ok(None)
             }
             Err(unserved) => Err(unserved),
         }
     }
 
-    fn step(&mut self, bytes: &[u8]) -> Result<ProduceStep, RequestError> {
+    fn step(&mut self, bytes: &[u8]) -> Result<ProduceStep, UnservedRequest> {
         let mut from = Reader::new(bytes, 0);
         let head = match self.header {
             Some((head, _)) => head,
             None => read_header(&mut from)?.0,
         };
         from.set_version(head.version, head.version >= ApiKey::Produce.flexible_from());
-        self.body(head, &mut from).map_err(|fault| RequestError::Body { head, fault })
+        self.body(head, &mut from).map_err(|fault| UnservedRequest::Body { head, fault })
     }
 
     fn body(&mut self, head: RequestHead, from: &mut Reader<'_>) -> Result<ProduceStep, Malformed> {
@@ -165,7 +167,7 @@ mod tests {
     }
 
     /// The batches of a frame that arrives one byte at a time.
-    fn batches(frame: &[u8]) -> Result<Vec<&[u8]>, RequestError> {
+    fn batches(frame: &[u8]) -> Result<Vec<&[u8]>, UnservedRequest> {
         let (mut stream, mut batches) = (ProduceStream::new(frame.len(), 100), Vec::new());
         let (mut begin, mut end) = (0, 0);
         loop {

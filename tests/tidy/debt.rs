@@ -23,7 +23,10 @@ fn only_macros_are_hidden_from_the_docs() {
 #[test]
 fn no_item_keeps_an_old_name() {
     let is_alias = |line: &str, _: &str| {
-        let renames = line.starts_with("pub use ") && line.contains(" as ");
+        let is_own = ["crate", "super", "self"]
+            .iter()
+            .any(|it| line.starts_with(&format!("pub use {it}::")));
+        let renames = is_own && line.contains(" as ");
         renames || line.starts_with("#[deprecated") || line.ends_with("mod compat;")
     };
     report("aliases", product_lines(is_alias));

@@ -230,7 +230,7 @@ const CLOSED_STRUCTS: &[(&str, &str)] = &[
     ("engine/src/shard/fetch/kafka/session_cache.rs", "SessionCache"),
     ("engine/src/shard/mod.rs", "Shard"),
     ("engine/src/shard/event_loop/mod.rs", "EventLoop"),
-    ("engine/src/metrics/mod.rs", "ShardMetrics"),
+    ("engine/src/metrics/mod.rs", "MetricsRecorder"),
     ("engine/src/shard/connections/mod.rs", "Connections"),
     ("engine/src/shard/connections/connection.rs", "Connection"),
     ("engine/src/shard/connections/queue.rs", "RequestQueue"),
@@ -332,6 +332,7 @@ const SHARED_TYPE_NAMES: &[(&str, &str)] = &[
     ("Record", "a Kafka record: owned in the client, borrowed in a batch"),
     ("Reader", "a cursor over a message, in each of the two protocols"),
     ("Writer", "likewise"),
+    ("Request", "a request, in each of the two protocols"),
     ("SplicePipe", "the pipe of a splice, in the server and in the benchmark's baseline"),
 ];
 

@@ -14,7 +14,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use crate::builder::{ClientBuilder, ConsumerBuilder, ProducerBuilder};
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::group::RecordSource;
 use crate::group::member::OnDrop;

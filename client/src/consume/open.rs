@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::RecordQueue;
 use super::partition::PartitionReader;
 use super::task::{FetchTask, Subscription};
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::core::growth::PartitionCount;
 use crate::core::reading::{CursorOptions, LogCursor};
 use crate::error::{About, Error, ErrorKind, Fate, Result};

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::decoded::{Decoded, owned};
 use crate::core::batches::Decoder;
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::core::reading::LogCursor;
 use crate::record::Position;
 use ringlog_wire::format::record::Record;

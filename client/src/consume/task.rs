@@ -15,7 +15,7 @@ use bytes::Bytes;
 use super::decoded::{Decoded, OwnedRecord};
 use super::partition::{Fetched, PartitionReader};
 use crate::core::batches::Decoder;
-use crate::core::error::{Error as Cause, ServerError};
+use crate::core::error::{Cause, ServerError};
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::machine::Answer;
 use crate::core::reading::{CursorOptions, LogCursor};

@@ -10,7 +10,7 @@ use ringlog_wire::protocol::error::{Detail, ErrorBody};
 use ringlog_wire::protocol::{Api, WireError};
 
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum Cause {
     #[error("{address}: {action}: {source}")]
     Io { address: String, action: &'static str, source: io::Error },
     /// A connection reached the wrong server or shard.
@@ -52,21 +52,21 @@ pub enum Error {
     Codec(io::Error),
 }
 
-impl Error {
-    pub(crate) fn io(address: &str, action: &'static str, source: io::Error) -> Error {
-        Error::Io { address: address.to_owned(), action, source }
+impl Cause {
+    pub(crate) fn io(address: &str, action: &'static str, source: io::Error) -> Cause {
+        Cause::Io { address: address.to_owned(), action, source }
     }
 
     /// True if the connection is lost and must be replaced.
     pub fn is_disconnect(&self) -> bool {
-        matches!(self, Error::Io { .. } | Error::Closed { .. } | Error::Protocol { .. })
+        matches!(self, Cause::Io { .. } | Cause::Closed { .. } | Cause::Protocol { .. })
             && !self.is_authentication_failure()
     }
 
     /// True if a login or a certificate was refused, by either side. A retry cannot help.
     pub fn is_authentication_failure(&self) -> bool {
         match self {
-            Error::Io { source, .. } => AuthenticationFailure::is_cause_of(source),
+            Cause::Io { source, .. } => AuthenticationFailure::is_cause_of(source),
             _ => self.server_code() == Some(ErrorCode::SaslAuthenticationFailed),
         }
     }
@@ -74,12 +74,12 @@ impl Error {
     /// True if the metadata is stale: the partition has a new owner or handle. Refresh it, then
     /// retry.
     pub fn is_moved(&self) -> bool {
-        matches!(self, Error::Server(error) if error.is_moved())
+        matches!(self, Cause::Server(error) if error.is_moved())
     }
 
     /// True if the error is retriable, perhaps on a new connection.
     pub fn is_retriable(&self) -> bool {
-        self.is_disconnect() || matches!(self, Error::Server(error) if error.is_retriable())
+        self.is_disconnect() || matches!(self, Cause::Server(error) if error.is_retriable())
     }
 
     /// True if a new connection and fresh metadata may help.
@@ -89,14 +89,14 @@ impl Error {
 
     pub fn server_code(&self) -> Option<ErrorCode> {
         match self {
-            Error::Server(error) => error.code(),
+            Cause::Server(error) => error.code(),
             _ => None,
         }
     }
 }
 
 /// The TLS handshake failed, or the login cannot be sent. A stream can return only an
-/// `io::Error`, so this is wrapped in [`Error::Io`].
+/// `io::Error`, so this is wrapped in [`Cause::Io`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct AuthenticationFailure(pub(crate) String);

@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use super::batches::Decoder;
-use super::error::{Error, ServerError};
+use super::error::{Cause, ServerError};
 use super::transactions::{TransactionFilter, Unlisted};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::format::batch::BatchHeader;
@@ -75,7 +75,7 @@ impl LogCursor {
     }
 
     /// Checks by the batch headers that a response lets the consumer advance.
-    pub(crate) fn check_progress(&mut self, part: &PartData<'_>) -> Result<(), Error> {
+    pub(crate) fn check_progress(&mut self, part: &PartData<'_>) -> Result<(), Cause> {
         let end = part.head.high_watermark;
         let walked = Decoder::walk(part.bytes, end).map_err(|what| self.error_here(&what))?;
         if walked.batches == 0 && walked.cut {
@@ -100,7 +100,7 @@ impl LogCursor {
 
     /// True if the fetched records can be delivered. Otherwise the aborted transactions must be
     /// listed (see [`Self::missing_from`]) and the records refetched.
-    pub(crate) fn can_deliver(&mut self, part: &PartData<'_>) -> Result<bool, Error> {
+    pub(crate) fn can_deliver(&mut self, part: &PartData<'_>) -> Result<bool, Cause> {
         if self.rules.isolation == Isolation::ReadUncommitted {
             return Ok(true);
         }
@@ -121,7 +121,7 @@ impl LogCursor {
     }
 
     /// Adds the server's list of aborted transactions.
-    pub(crate) fn add_aborted(&mut self, answer: &AbortedResponse) -> Result<(), Error> {
+    pub(crate) fn add_aborted(&mut self, answer: &AbortedResponse) -> Result<(), Cause> {
         if self.transactions.add_aborted(answer, self.position) {
             return Ok(());
         }
@@ -137,7 +137,7 @@ impl LogCursor {
         decoder: &mut Decoder,
         part: &mut PartData<'_>,
         visit: &mut impl FnMut(&Record<'_>, i32),
-    ) -> Result<Option<Range<i64>>, Error> {
+    ) -> Result<Option<Range<i64>>, Cause> {
         let (asked, end) = (self.position, part.head.high_watermark);
         let left_out = |header: &BatchHeader| {
             self.rules.isolation == Isolation::ReadCommitted && self.transactions.is_aborted(header)
@@ -163,20 +163,20 @@ impl LogCursor {
     }
 
     /// Handles a partition's fetch error. Succeeds only for corruption that is to be skipped.
-    pub(crate) fn refused(&mut self, part: &PartData<'_>) -> Result<Range<i64>, Error> {
+    pub(crate) fn refused(&mut self, part: &PartData<'_>) -> Result<Range<i64>, Cause> {
         let head = &part.head;
         let error = ServerError::read(Api::Fetch, head.error, part.bytes)?;
         match (error.code(), error.detail) {
             (Some(ErrorCode::OffsetOutOfRange), _) => {
                 let (start, end) = (head.start, head.high_watermark);
-                Err(Error::OutOfRange { offset: self.position, start, end })
+                Err(Cause::OutOfRange { offset: self.position, start, end })
             }
             (Some(ErrorCode::CorruptMessage), Detail::Damage { next, .. })
                 if self.rules.skip_damage && next > self.position =>
             {
                 Ok(self.skip(next))
             }
-            (_, Detail::Diverged { epoch, end }) => Err(Error::Cut {
+            (_, Detail::Diverged { epoch, end }) => Err(Cause::Cut {
                 topic: self.topic.clone(),
                 partition: self.partition,
                 offset: self.position,
@@ -184,13 +184,13 @@ impl LogCursor {
                 end,
                 epoch,
             }),
-            _ => Err(Error::Server(error)),
+            _ => Err(Cause::Server(error)),
         }
     }
 
     /// An error about the records at this position.
-    pub(crate) fn error_here(&self, what: &str) -> Error {
-        Error::Records {
+    pub(crate) fn error_here(&self, what: &str) -> Cause {
+        Cause::Records {
             topic: self.topic.clone(),
             partition: self.partition,
             offset: self.position,

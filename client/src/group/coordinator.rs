@@ -10,7 +10,7 @@ use ringlog_wire::protocol::Request;
 use ringlog_wire::protocol::groups::GroupsFrame;
 use ringlog_wire::protocol::metadata::{MetadataRequest, PartitionMeta};
 
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::admin::OffsetSpec;
 use crate::net::blocking::{Blocking, BlockingNet, block_on};

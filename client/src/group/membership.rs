@@ -19,7 +19,7 @@ use ringlog_wire::protocol::metadata::PartitionMeta;
 use super::assignor::{self, PartitionCounts};
 use super::coordinator::{CoordinatorLink, Retries, malformed};
 use super::reply::ReplySender;
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::produce::no_topic;
 use crate::record::Position;

@@ -2,7 +2,7 @@
 
 use super::connection::Connection;
 use crate::blocking::Client;
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::{About, Result};
 use crate::net::blocking::{BlockingNet, block_on};
 use crate::net::descriptions::Stats;

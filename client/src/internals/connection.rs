@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::core::error::Error;
+use crate::core::error::Cause;
 use crate::core::machine::{Answer, Ticket};
 use crate::net::blocking::{Blocking, BlockingNet, block_on};
 use crate::net::link::{Endpoint, Link};
@@ -25,7 +25,7 @@ impl Connection {
     }
 
     /// Connects without a login or TLS, and applies the server's limits.
-    pub fn open(address: &str) -> Result<Connection, Error> {
+    pub fn open(address: &str) -> Result<Connection, Cause> {
         let (options, security) = (&Options::default(), &Security::default());
         let hello_timeout = options.request_timeout;
         let endpoint = Endpoint { address, bootstrap: address, options, security, hello_timeout };
@@ -63,7 +63,7 @@ impl Connection {
     }
 
     /// Sends a request without waiting for the response.
-    pub fn send<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
+    pub fn send<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Cause> {
         self.guarded(|link| {
             let ticket = link.queue(request)?;
             link.send(&[]).map(|()| ticket)
@@ -76,7 +76,7 @@ impl Connection {
         handle: Handle,
         ack: AckLevel,
         batches: &[u8],
-    ) -> Result<Ticket, Error> {
+    ) -> Result<Ticket, Cause> {
         self.guarded(|link| {
             let ticket = link.queue_batch(handle, ack, batches.len())?;
             link.send(batches).map(|()| ticket)
@@ -84,15 +84,15 @@ impl Connection {
     }
 
     /// Waits up to `timeout` for the next response, in request order. With zero it does not block.
-    pub fn poll(&mut self, timeout: Duration) -> Result<Option<Answer>, Error> {
+    pub fn poll(&mut self, timeout: Duration) -> Result<Option<Answer>, Cause> {
         self.guarded(|link| link.receive(timeout))
     }
 
     /// Sends a request and waits for the response, which [`Self::response`] then decodes.
     ///
-    /// Fails with [`Error::Full`] while pipelined requests are in flight, because their responses
+    /// Fails with [`Cause::Full`] while pipelined requests are in flight, because their responses
     /// would arrive first.
-    pub fn call<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Error> {
+    pub fn call<'a, R: Request<'a>>(&mut self, request: &R) -> Result<(), Cause> {
         self.call_within(request, self.request_timeout())
     }
 
@@ -100,16 +100,16 @@ impl Connection {
         &mut self,
         request: &R,
         timeout: Duration,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         let awaited = self.link.machine().awaited();
         if awaited > 0 {
-            return Err(Error::Full { in_flight: awaited, max: 0 });
+            return Err(Cause::Full { in_flight: awaited, max: 0 });
         }
         self.guarded(|link| block_on(link.call(&BlockingNet, request, timeout)))
     }
 
-    /// Turns an error response into [`Error::Server`].
-    pub fn check(&self, answer: &Answer) -> Result<(), Error> {
+    /// Turns an error response into [`Cause::Server`].
+    pub fn check(&self, answer: &Answer) -> Result<(), Cause> {
         self.link.require_ok(answer)
     }
 
@@ -119,15 +119,15 @@ impl Connection {
     }
 
     /// Decodes the last response.
-    pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
+    pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Cause> {
         self.link.response()
     }
 
     /// Runs I/O unless the connection is broken, and marks it broken if the I/O fails.
     fn guarded<T>(
         &mut self,
-        io: impl FnOnce(&mut Link<Blocking>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
+        io: impl FnOnce(&mut Link<Blocking>) -> Result<T, Cause>,
+    ) -> Result<T, Cause> {
         if self.broken {
             return Err(self.link.closed());
         }

@@ -13,7 +13,7 @@ pub mod files {
     pub use crate::files::*;
 }
 
-pub use crate::core::error::Error as Cause;
+pub use crate::core::error::Cause;
 pub use crate::core::growth::METADATA_MAX_AGE;
 pub use crate::core::identity::IDEMPOTENT_IN_FLIGHT_MAX;
 pub use crate::core::machine::{Machine, MachineError, SendError, Ticket};

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use super::Net;
 use super::descriptions::{Altered, Stats, TopicDescription, owned_notices};
 use super::session::Session;
-use crate::core::error::Error;
+use crate::core::error::Cause;
 use crate::record::{Start, to_ms};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::fetch::Isolation;
@@ -58,7 +58,7 @@ impl<N: Net> Session<N> {
         name: &str,
         partitions: u32,
         configs: &[(&str, &str)],
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, Cause> {
         self.forget(name);
         let request = CreateRequest { name, partitions, configs: configs.to_vec() };
         let timeout = self.timeout() + CREATE_TIMEOUT_PER_PARTITION * partitions;
@@ -72,7 +72,7 @@ impl<N: Net> Session<N> {
         name: &str,
         partitions: u32,
         configs: &[(&str, &str)],
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         if self.topic(name).await?.is_some() {
             return Ok(());
         }
@@ -83,7 +83,7 @@ impl<N: Net> Session<N> {
         }
     }
 
-    pub async fn delete_topic(&mut self, name: &str) -> Result<(), Error> {
+    pub async fn delete_topic(&mut self, name: &str) -> Result<(), Cause> {
         self.forget(name);
         self.command(&DeleteRequest { name }, self.timeout()).await.map(drop)
     }
@@ -92,22 +92,22 @@ impl<N: Net> Session<N> {
         &mut self,
         name: &str,
         changes: &[(&str, Option<&str>)],
-    ) -> Result<Altered, Error> {
+    ) -> Result<Altered, Cause> {
         let request = AlterRequest { name, changes: changes.to_vec() };
         Ok(Altered::read(&self.command(&request, self.timeout()).await?.response()?))
     }
 
-    pub async fn describe_topic(&mut self, name: &str) -> Result<TopicDescription, Error> {
+    pub async fn describe_topic(&mut self, name: &str) -> Result<TopicDescription, Cause> {
         Ok(TopicDescription::read(&self.query(&DescribeRequest { name }).await?.response()?))
     }
 
     /// The names and partition counts of all topics, in name order.
-    pub async fn topic_names(&mut self) -> Result<Vec<(String, u32)>, Error> {
+    pub async fn topic_names(&mut self) -> Result<Vec<(String, u32)>, Cause> {
         let topics = self.refresh(None).await?.topics();
         Ok(topics.map(|(name, topic)| (name.to_owned(), topic.partitions.len() as u32)).collect())
     }
 
-    pub async fn stats(&mut self) -> Result<Stats, Error> {
+    pub async fn stats(&mut self) -> Result<Stats, Cause> {
         let flags = flags::COUNTERS | flags::HISTOGRAMS;
         let request = StatsRequest { flags, partitions_max: None };
         Ok(Stats::read(&self.query(&request).await?.response()?))
@@ -118,7 +118,7 @@ impl<N: Net> Session<N> {
         topic: &str,
         partition: u32,
         find: OffsetSpec,
-    ) -> Result<i64, Error> {
+    ) -> Result<i64, Cause> {
         self.find_for(Isolation::ReadUncommitted, topic, partition, find).await
     }
 
@@ -129,7 +129,7 @@ impl<N: Net> Session<N> {
         topic: &str,
         partition: u32,
         find: OffsetSpec,
-    ) -> Result<i64, Error> {
+    ) -> Result<i64, Cause> {
         let timestamp = match find {
             OffsetSpec::Earliest => special::EARLIEST,
             OffsetSpec::Latest => special::LATEST,
@@ -148,12 +148,12 @@ impl<N: Net> Session<N> {
         partition: u32,
         timestamp: i64,
         isolation: Isolation,
-    ) -> Result<ListOffsetsResponse, Error> {
+    ) -> Result<ListOffsetsResponse, Cause> {
         let request = |handle| ListOffsetsRequest { handle, timestamp, isolation };
         self.call_owner(topic, partition, true, |owner| request(owner.handle)).await?.response()
     }
 
-    pub async fn flush(&mut self, topic: &str, partition: u32) -> Result<i64, Error> {
+    pub async fn flush(&mut self, topic: &str, partition: u32) -> Result<i64, Cause> {
         let request = |owner: PartitionMeta| FlushRequest { handle: owner.handle };
         let link = self.call_owner(topic, partition, true, request).await?;
         Ok(link.response::<FlushResponse>()?.durable.get())
@@ -165,7 +165,7 @@ impl<N: Net> Session<N> {
         topic: &str,
         partition: u32,
         before: i64,
-    ) -> Result<i64, Error> {
+    ) -> Result<i64, Cause> {
         // A retry with -1 (the high watermark) could delete records appended after the first try.
         let repeatable = before >= 0;
         let request = |owner: PartitionMeta| DeleteRecordsRequest { handle: owner.handle, before };

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use super::link::Link;
 use super::transport::dial;
 use super::{Net, Stream, Timer};
-use crate::core::error::Error;
+use crate::core::error::Cause;
 use crate::core::machine::Answer;
 
 /// `SO_SNDTIMEO`. A write that blocks this long reads pending responses before it continues,
@@ -38,7 +38,7 @@ impl Net for BlockingNet {
         &self,
         link: &mut Link<Blocking>,
         timeout: Duration,
-    ) -> Result<Option<Answer>, Error> {
+    ) -> Result<Option<Answer>, Cause> {
         link.send(&[])?;
         link.receive(timeout)
     }
@@ -59,8 +59,8 @@ fn context() -> Context<'static> {
 impl Link<Blocking> {
     /// Sends the queued request, followed by `batch`. Times out when no byte was sent or received
     /// for the request timeout.
-    pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Error> {
-        self.send_all(batch).map_err(|error| Error::io(self.address(), "sending", error))
+    pub(crate) fn send(&mut self, batch: &[u8]) -> Result<(), Cause> {
+        self.send_all(batch).map_err(|error| Cause::io(self.address(), "sending", error))
     }
 
     fn send_all(&mut self, mut tail: &[u8]) -> io::Result<()> {
@@ -85,7 +85,7 @@ impl Link<Blocking> {
     }
 
     /// Waits up to `timeout` for the next response. A timeout loses no bytes.
-    pub(crate) fn receive(&mut self, timeout: Duration) -> Result<Option<Answer>, Error> {
+    pub(crate) fn receive(&mut self, timeout: Duration) -> Result<Option<Answer>, Cause> {
         self.stream.socket().set_deadline(timeout);
         match self.poll_answer(&mut context()) {
             Poll::Ready(answer) => answer.map(Some),

@@ -10,7 +10,7 @@ use super::options::Options;
 use super::security::Security;
 use super::server_info::ServerInfo;
 use super::{Net, Stream};
-use crate::core::error::{AuthenticationFailure, Error, ServerError};
+use crate::core::error::{AuthenticationFailure, Cause, ServerError};
 use crate::core::machine::{Answer, Machine, MachineError, SendError, Ticket};
 use crate::core::sending::{NextRequest, SendQueues};
 use ringlog_wire::protocol::hello::HelloRequest;
@@ -51,9 +51,9 @@ impl<S: Stream> Link<S> {
         net: &N,
         endpoint: Endpoint<'_>,
         tell: fn(&str),
-    ) -> Result<Link<S>, Error> {
+    ) -> Result<Link<S>, Cause> {
         let Endpoint { address, bootstrap, options, security, hello_timeout: timeout } = endpoint;
-        let failed = |error: io::Error| Error::io(address, "connecting", error);
+        let failed = |error: io::Error| Cause::io(address, "connecting", error);
         let login = security.token(address).map_err(|error| failed(error.into()))?;
         let socket = net.dial(address, options.connect_timeout).await.map_err(failed)?;
         let mut link = Link {
@@ -123,7 +123,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// Queues a request. [`Self::poll_send`] must have written the previous one.
-    pub fn queue<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Error> {
+    pub fn queue<'a, R: Request<'a>>(&mut self, request: &R) -> Result<Ticket, Cause> {
         self.has_progressed |= self.is_idle();
         let ticket = self.machine.request(request).map_err(send_error)?;
         (self.batch_len, self.batch_sent) = (0, 0);
@@ -137,7 +137,7 @@ impl<S: Stream> Link<S> {
         handle: Handle,
         ack: AckLevel,
         len: usize,
-    ) -> Result<Ticket, Error> {
+    ) -> Result<Ticket, Cause> {
         self.has_progressed |= self.is_idle();
         let ticket = self.machine.produce(handle, ack, len).map_err(send_error)?;
         (self.batch_len, self.batch_sent) = (len, 0);
@@ -145,17 +145,17 @@ impl<S: Stream> Link<S> {
     }
 
     /// Writes the queued request. `batch` is not copied.
-    pub fn poll_send(&mut self, cx: &mut Context<'_>, batch: &[u8]) -> Poll<Result<(), Error>> {
+    pub fn poll_send(&mut self, cx: &mut Context<'_>, batch: &[u8]) -> Poll<Result<(), Cause>> {
         while !self.is_sent() {
             let rest = batch.get(self.batch_sent..self.batch_len).unwrap_or_default();
             let sent = ready!(self.stream.poll_output(cx, &mut self.machine, rest));
-            self.batch_sent += sent.map_err(|error| Error::io(&self.address, "sending", error))?;
+            self.batch_sent += sent.map_err(|error| Cause::io(&self.address, "sending", error))?;
         }
         Poll::Ready(Ok(()))
     }
 
     /// Receives the next response, in request order.
-    pub fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<Result<Answer, Error>> {
+    pub fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<Result<Answer, Cause>> {
         loop {
             if let Some(answer) = self.buffered()? {
                 return Poll::Ready(Ok(answer));
@@ -168,7 +168,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// Takes the next response from the input buffer, without reading from the socket.
-    fn buffered(&mut self) -> Result<Option<Answer>, Error> {
+    fn buffered(&mut self) -> Result<Option<Answer>, Cause> {
         let answer = self.machine.next_answer().map_err(|error| self.protocol_error(error))?;
         self.has_progressed |= answer.is_some();
         Ok(answer)
@@ -187,7 +187,7 @@ impl<S: Stream> Link<S> {
         net: &N,
         request: &R,
         within: Duration,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         let ticket = self.queue(request)?;
         let Some(answer) = net.round_trip(self, within).await? else {
             self.machine.abandon(ticket);
@@ -196,13 +196,13 @@ impl<S: Stream> Link<S> {
         self.require_ok(&answer)
     }
 
-    /// Turns an error response into [`Error::Server`].
-    pub fn require_ok(&self, answer: &Answer) -> Result<(), Error> {
-        self.check(answer)?.map_or(Ok(()), |error| Err(Error::Server(error)))
+    /// Turns an error response into [`Cause::Server`].
+    pub fn require_ok(&self, answer: &Answer) -> Result<(), Cause> {
+        self.check(answer)?.map_or(Ok(()), |error| Err(Cause::Server(error)))
     }
 
     /// Decodes the error of the last response, if it has one.
-    pub fn check(&self, answer: &Answer) -> Result<Option<ServerError>, Error> {
+    pub fn check(&self, answer: &Answer) -> Result<Option<ServerError>, Cause> {
         if answer.error == 0 {
             return Ok(None);
         }
@@ -211,7 +211,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// Decodes the last response.
-    pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Error> {
+    pub fn response<'s, M: Message<'s>>(&'s self) -> Result<M, Cause> {
         M::parse(self.machine.body()).map_err(|error| self.protocol_error(error))
     }
 
@@ -222,7 +222,7 @@ impl<S: Stream> Link<S> {
         ack: AckLevel,
         now: Instant,
         cx: &mut Context<'_>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         let shard = self.shard();
         while let Poll::Ready(sent) = self.poll_send(cx, sending.last_sent(shard)) {
             sent?;
@@ -241,7 +241,7 @@ impl<S: Stream> Link<S> {
     }
 
     /// Passes the response to one of a producer's requests to its state machine.
-    pub fn complete(&self, answer: &Answer, sending: &mut SendQueues) -> Result<(), Error> {
+    pub fn complete(&self, answer: &Answer, sending: &mut SendQueues) -> Result<(), Cause> {
         let shard = self.shard();
         let taken = match (answer.api, self.check(answer)?) {
             (Api::Produce, Some(error)) => sending.batch_answered(shard, Err(error)),
@@ -252,31 +252,31 @@ impl<S: Stream> Link<S> {
             }
             _ => sending.control_answered(shard, Ok(None)),
         };
-        taken.map_err(Error::Server)
+        taken.map_err(Cause::Server)
     }
 
-    pub fn closed(&self) -> Error {
-        Error::Closed { address: self.address.clone(), unanswered: self.machine.awaited() }
+    pub fn closed(&self) -> Cause {
+        Cause::Closed { address: self.address.clone(), unanswered: self.machine.awaited() }
     }
 
-    pub fn timed_out(&self, api: Api, after: Duration) -> Error {
-        Error::TimedOut { address: self.address.clone(), api, after }
+    pub fn timed_out(&self, api: Api, after: Duration) -> Cause {
+        Cause::TimedOut { address: self.address.clone(), api, after }
     }
 
     /// The TLS handshake fails while the response to hello is awaited.
-    fn receive_error(&self, error: io::Error) -> Error {
+    fn receive_error(&self, error: io::Error) -> Cause {
         let is_handshake = AuthenticationFailure::is_cause_of(&error);
-        Error::io(&self.address, if is_handshake { "connecting" } else { "receiving" }, error)
+        Cause::io(&self.address, if is_handshake { "connecting" } else { "receiving" }, error)
     }
 
-    fn protocol_error(&self, error: impl Into<MachineError>) -> Error {
-        Error::Protocol { address: self.address.clone(), source: error.into() }
+    fn protocol_error(&self, error: impl Into<MachineError>) -> Cause {
+        Cause::Protocol { address: self.address.clone(), source: error.into() }
     }
 }
 
-fn send_error(error: SendError) -> Error {
+fn send_error(error: SendError) -> Cause {
     match error {
-        SendError::Full { in_flight, max } => Error::Full { in_flight, max },
-        SendError::Wire(error) => Error::Unsendable(error),
+        SendError::Full { in_flight, max } => Cause::Full { in_flight, max },
+        SendError::Wire(error) => Cause::Unsendable(error),
     }
 }

@@ -35,7 +35,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use crate::core::error::Error;
+use crate::core::error::Cause;
 use crate::core::machine::{Answer, Machine};
 use link::Link;
 
@@ -61,7 +61,7 @@ pub trait Net: Clone + Send + Sync + 'static {
         &self,
         link: &mut Link<Self::Stream>,
         timeout: Duration,
-    ) -> impl Future<Output = Result<Option<Answer>, Error>> + Send {
+    ) -> impl Future<Output = Result<Option<Answer>, Cause>> + Send {
         let mut timer = self.timer(timeout);
         poll_fn(move |cx| {
             let _ = link.poll_send(cx, &[])?;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::Net;
 use super::backoff::Backoff;
 use super::session::Session;
-use crate::core::error::Error;
+use crate::core::error::Cause;
 
 /// The longest delay between two attempts.
 const DELAY_MAX: Duration = Duration::from_secs(1);
@@ -15,18 +15,18 @@ const DELAY_MAX: Duration = Duration::from_secs(1);
 pub struct ReconnectState {
     since: Option<Instant>,
     attempts: u32,
-    last: Option<Error>,
+    last: Option<Cause>,
 }
 
 impl ReconnectState {
     /// Records why a connection was lost or could not be opened.
-    pub fn record_failure(&mut self, cause: Error) {
+    pub fn record_failure(&mut self, cause: Cause) {
         self.last = Some(cause);
     }
 
     /// Waits before the next attempt. Returns the last error once the reconnect deadline has
     /// passed.
-    pub async fn back_off<N: Net>(&mut self, session: &Session<N>) -> Result<(), Error> {
+    pub async fn back_off<N: Net>(&mut self, session: &Session<N>) -> Result<(), Cause> {
         let since = *self.since.get_or_insert_with(Instant::now);
         if since.elapsed() >= session.settings().reconnect
             && let Some(cause) = self.last.take()
@@ -44,6 +44,6 @@ impl ReconnectState {
 }
 
 /// True if another attempt may succeed.
-pub fn is_retriable(cause: &Error) -> bool {
-    cause.asks_to_reconnect() || matches!(cause, Error::TimedOut { .. })
+pub fn is_retriable(cause: &Cause) -> bool {
+    cause.asks_to_reconnect() || matches!(cause, Cause::TimedOut { .. })
 }

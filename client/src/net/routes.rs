@@ -8,7 +8,7 @@ use std::fmt;
 use std::io;
 
 use super::server_info::ServerInfo;
-use crate::core::error::{Error, ServerError};
+use crate::core::error::{Cause, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::Api;
 use ringlog_wire::protocol::error::Detail;
@@ -80,14 +80,14 @@ impl Routes {
 
     /// Records a later connection to the bootstrap address. Returns true if the server has
     /// restarted or advertises other addresses, so that a failed connection is worth retrying.
-    pub(crate) fn update(&mut self, info: &ServerInfo, id: &ServerId) -> Result<bool, Error> {
+    pub(crate) fn update(&mut self, info: &ServerInfo, id: &ServerId) -> Result<bool, Cause> {
         if *id != self.id {
             let what = format!(
                 "another server answers here now ({id}, before {}). Check where the address leads, \
                  and the server's data directory. To use the new server, start the client again",
                 self.id
             );
-            return Err(Error::WrongServer { address: self.bootstrap().to_owned(), what });
+            return Err(Cause::WrongServer { address: self.bootstrap().to_owned(), what });
         }
         let has_changed = run_id(info) != run_id(&self.info) || info.shards != self.info.shards;
         self.info = info.clone();
@@ -95,10 +95,10 @@ impl Routes {
     }
 
     /// A shard's address. Fails with NOT_OWNER if the server has restarted with fewer shards.
-    pub(crate) fn address_of(&self, shard: ShardId) -> Result<&str, Error> {
+    pub(crate) fn address_of(&self, shard: ShardId) -> Result<&str, Cause> {
         let address = self.info.shards.get(usize::from(shard.0));
         address.map(String::as_str).ok_or_else(|| {
-            Error::Server(ServerError {
+            Cause::Server(ServerError {
                 api: Api::Hello,
                 number: ErrorCode::NotOwner.code(),
                 message: format!("the server at {} has no shard {shard}", self.bootstrap()),
@@ -113,7 +113,7 @@ impl Routes {
         shard: ShardId,
         info: &ServerInfo,
         id: &ServerId,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         let found = if *id != self.id {
             format!("another server answers here ({id} instead of {})", self.id)
         } else if run_id(info) != run_id(&self.info) {
@@ -124,28 +124,28 @@ impl Routes {
             return Ok(());
         };
         let what = format!("{}, but {found}. {FORWARDING_ADVICE}", self.origin(shard));
-        Err(Error::WrongServer { address: self.address_of(shard)?.to_owned(), what })
+        Err(Cause::WrongServer { address: self.address_of(shard)?.to_owned(), what })
     }
 
     /// Adds advice to the error of a shard that is unreachable while the bootstrap address works.
-    pub(crate) fn explain(&self, shard: ShardId, error: Error) -> Error {
+    pub(crate) fn explain(&self, shard: ShardId, error: Cause) -> Cause {
         let is_disconnect = error.is_disconnect();
         match error {
-            Error::Io { address, action, source } if is_disconnect => {
+            Cause::Io { address, action, source } if is_disconnect => {
                 let text = format!("{source}; {}. {FORWARDING_ADVICE}", self.origin(shard));
-                Error::Io { address, action, source: io::Error::new(source.kind(), text) }
+                Cause::Io { address, action, source: io::Error::new(source.kind(), text) }
             }
             error => error,
         }
     }
 
     /// The error for a server whose addresses changed at each of [`LOOKUPS_MAX`] lookups.
-    pub(crate) fn unstable(&self, shard: ShardId) -> Error {
+    pub(crate) fn unstable(&self, shard: ShardId) -> Cause {
         let text = format!(
             "shard {shard} was not reached, because the server's addresses change with each \
              connection. Name the address of one shard, not that of a load balancer"
         );
-        Error::io(self.bootstrap(), "connecting", io::Error::other(text))
+        Cause::io(self.bootstrap(), "connecting", io::Error::other(text))
     }
 
     fn origin(&self, shard: ShardId) -> String {

@@ -12,7 +12,7 @@ use super::options::Options;
 use super::routes::{LOOKUPS_MAX, Routes, ServerId};
 use super::security::Security;
 use super::server_info::ServerInfo;
-use crate::core::error::{Error, ServerError};
+use crate::core::error::{Cause, ServerError};
 use ringlog_wire::errors::ErrorCode;
 use ringlog_wire::protocol::error::Detail;
 use ringlog_wire::protocol::hello::features::FAILOVER;
@@ -64,7 +64,7 @@ impl<N: Net> Session<N> {
         net: N,
         address: &str,
         settings: SessionConfig,
-    ) -> Result<Session<N>, Error> {
+    ) -> Result<Session<N>, Cause> {
         let mut addresses: Vec<_> = address.split(',').map(|one| one.trim().to_owned()).collect();
         let (link, id) = dial_any(&net, &settings, &mut addresses).await?;
         let routes = Routes::new(addresses, link.info(), id);
@@ -121,7 +121,7 @@ impl<N: Net> Session<N> {
     }
 
     /// Opens a dedicated connection, verified to have reached this shard of this server.
-    pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
+    pub async fn open(&mut self, shard: ShardId) -> Result<Link<N::Stream>, Cause> {
         for _ in 0..LOOKUPS_MAX {
             let mut failure = None;
             if shard != self.info().shard {
@@ -150,7 +150,7 @@ impl<N: Net> Session<N> {
         Err(self.routes.unstable(shard))
     }
 
-    async fn dial_shard(&self, shard: ShardId) -> Result<Link<N::Stream>, Error> {
+    async fn dial_shard(&self, shard: ShardId) -> Result<Link<N::Stream>, Cause> {
         let (address, has_standby) = (self.routes.address_of(shard)?, self.routes.has_standby());
         let endpoint = self.settings.endpoint(address, self.address(), has_standby);
         let (link, id) = dial(&self.net, endpoint, self.settings.tell).await?;
@@ -164,7 +164,7 @@ impl<N: Net> Session<N> {
         &mut self,
         shard: ShardId,
         repeatable: bool,
-    ) -> Result<Link<N::Stream>, Error> {
+    ) -> Result<Link<N::Stream>, Cause> {
         match self.links.iter().position(|link| link.shard() == shard) {
             Some(at) if repeatable => Ok(self.links.swap_remove(at)),
             _ => self.open(shard).await,
@@ -178,9 +178,9 @@ impl<N: Net> Session<N> {
         mut link: Link<N::Stream>,
         request: &R,
         timeout: Duration,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause> {
         let result = link.call(&self.net, request, timeout).await;
-        if matches!(result, Ok(()) | Err(Error::Server(_) | Error::Unsendable(_))) {
+        if matches!(result, Ok(()) | Err(Cause::Server(_) | Cause::Unsendable(_))) {
             self.keep(link);
         }
         result
@@ -191,7 +191,7 @@ impl<N: Net> Session<N> {
         &mut self,
         shard: ShardId,
         request: &R,
-    ) -> Result<&Link<N::Stream>, Error> {
+    ) -> Result<&Link<N::Stream>, Cause> {
         let link = self.checkout(shard, true).await?;
         self.call_on(link, request, self.settings.options.request_timeout).await?;
         Ok(self.last())
@@ -202,7 +202,7 @@ impl<N: Net> Session<N> {
     pub async fn query<'a, R: Request<'a>>(
         &mut self,
         request: &R,
-    ) -> Result<&Link<N::Stream>, Error> {
+    ) -> Result<&Link<N::Stream>, Cause> {
         let timeout = self.settings.options.request_timeout;
         let link = self.checkout_bootstrap(true).await?;
         match self.call_on(link, request, timeout).await {
@@ -220,13 +220,13 @@ impl<N: Net> Session<N> {
         &mut self,
         request: &R,
         timeout: Duration,
-    ) -> Result<&Link<N::Stream>, Error> {
+    ) -> Result<&Link<N::Stream>, Cause> {
         let link = self.checkout_bootstrap(false).await?;
         self.call_on(link, request, timeout).await?;
         Ok(self.last())
     }
 
-    async fn checkout_bootstrap(&mut self, repeatable: bool) -> Result<Link<N::Stream>, Error> {
+    async fn checkout_bootstrap(&mut self, repeatable: bool) -> Result<Link<N::Stream>, Cause> {
         match self.checkout(self.info().shard, repeatable).await {
             // After a restart with fewer shards, another shard may have the bootstrap address.
             Err(error) if error.is_moved() => self.checkout(self.info().shard, true).await,
@@ -242,7 +242,7 @@ impl<N: Net> Session<N> {
         partition: u32,
         repeatable: bool,
         request: impl Fn(PartitionMeta) -> R,
-    ) -> Result<&Link<N::Stream>, Error> {
+    ) -> Result<&Link<N::Stream>, Cause> {
         let timeout = self.settings.options.request_timeout;
         let backoff = Backoff { attempts_max: REQUEST_RETRIES_MAX, ..Backoff::default() };
         let mut retries = 0;
@@ -267,16 +267,16 @@ impl<N: Net> Session<N> {
     }
 
     /// Looks up a partition in the metadata cache, and refreshes the topic on a miss.
-    pub async fn partition(&mut self, topic: &str, partition: u32) -> Result<PartitionMeta, Error> {
+    pub async fn partition(&mut self, topic: &str, partition: u32) -> Result<PartitionMeta, Cause> {
         if self.metadata.partition(topic, partition).is_none() {
             self.topic(topic).await?;
         }
-        let missing = || Error::NoPartition { topic: topic.to_owned(), partition };
+        let missing = || Cause::NoPartition { topic: topic.to_owned(), partition };
         self.metadata.partition(topic, partition).ok_or_else(missing)
     }
 
     /// Refreshes the metadata of these topics, or of all if `None`.
-    pub async fn refresh(&mut self, topics: Option<&[&str]>) -> Result<&Metadata, Error> {
+    pub async fn refresh(&mut self, topics: Option<&[&str]>) -> Result<&Metadata, Cause> {
         let request =
             topics.map_or(MetadataRequest::All, |names| MetadataRequest::Names(names.to_vec()));
         self.query(&request).await?;
@@ -292,16 +292,16 @@ impl<N: Net> Session<N> {
     }
 
     /// Refreshes a topic's metadata. Returns `None` if the topic does not exist.
-    pub async fn topic(&mut self, name: &str) -> Result<Option<&Topic>, Error> {
+    pub async fn topic(&mut self, name: &str) -> Result<Option<&Topic>, Cause> {
         Ok(self.refresh(Some(&[name])).await?.topic(name))
     }
 
     /// Refreshes the metadata of the topic with this id, and returns its partitions in index order.
-    pub async fn owners(&mut self, name: &str, id: [u8; 16]) -> Result<Vec<PartitionMeta>, Error> {
+    pub async fn owners(&mut self, name: &str, id: [u8; 16]) -> Result<Vec<PartitionMeta>, Cause> {
         match self.topic(name).await? {
             Some(topic) if topic.id == id => Ok(topic.partitions.clone()),
-            Some(_) => Err(Error::TopicReplaced { topic: name.to_owned() }),
-            None => Err(Error::NoPartition { topic: name.to_owned(), partition: 0 }),
+            Some(_) => Err(Cause::TopicReplaced { topic: name.to_owned() }),
+            None => Err(Cause::NoPartition { topic: name.to_owned(), partition: 0 }),
         }
     }
 
@@ -311,13 +311,13 @@ impl<N: Net> Session<N> {
 }
 
 /// Fails if a topic is forbidden, which would otherwise look as if it did not exist.
-fn require_authorized(response: &MetadataResponse<'_>) -> Result<(), Error> {
+fn require_authorized(response: &MetadataResponse<'_>) -> Result<(), Cause> {
     let number = ErrorCode::TopicAuthorizationFailed.code();
     let Some(topic) = response.topics.iter().find(|topic| topic.error == number) else {
         return Ok(());
     };
     let message = format!("no permission for topic {}", topic.name.escape_debug());
-    Err(Error::Server(ServerError { api: Api::Metadata, number, message, detail: Detail::None }))
+    Err(Cause::Server(ServerError { api: Api::Metadata, number, message, detail: Detail::None }))
 }
 
 /// Tries the addresses in turn, and rotates the one that answers to the front. A standby refuses
@@ -326,7 +326,7 @@ async fn dial_any<N: Net>(
     net: &N,
     settings: &SessionConfig,
     addresses: &mut [String],
-) -> Result<(Link<N::Stream>, ServerId), Error> {
+) -> Result<(Link<N::Stream>, ServerId), Cause> {
     let mut failures = Vec::new();
     for (at, address) in addresses.iter().enumerate() {
         let endpoint = settings.endpoint(address, address, addresses.len() > 1);
@@ -341,8 +341,8 @@ async fn dial_any<N: Net>(
     Err(failures.into_iter().min_by_key(is_refused).expect("there is an address"))
 }
 
-fn is_refused(error: &Error) -> bool {
-    matches!(error, Error::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
+fn is_refused(error: &Cause) -> bool {
+    matches!(error, Cause::Io { source, .. } if source.kind() == ErrorKind::ConnectionRefused)
 }
 
 /// Opens a connection and reads the server's identity.
@@ -350,7 +350,7 @@ async fn dial<N: Net>(
     net: &N,
     endpoint: Endpoint<'_>,
     tell: fn(&str),
-) -> Result<(Link<N::Stream>, ServerId), Error> {
+) -> Result<(Link<N::Stream>, ServerId), Cause> {
     let mut link = Link::open(net, endpoint, tell).await?;
     link.call(net, &ServerId::request(), endpoint.options.request_timeout).await?;
     let id = ServerId::read(&link.response()?);

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::error::Error;
 use crate::net::Net;
 use crate::net::admin::OffsetSpec;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::config::ProducerConfig;
 use super::transaction::{EndCall, SharedTransaction};
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::core::identity::{ProducerIdentity, new_id};
 use crate::error::{About, Error, ErrorKind, Fate, Result, is_rejected_before_append};
 use crate::net::Net;

@@ -18,7 +18,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::core::identity::{ProducerIdentity, new_id};
 use crate::error::{About, Error, ErrorKind, Fate, Result};
 use crate::net::Net;

@@ -13,7 +13,7 @@ use super::config::ProducerConfig;
 use super::coordinator::TransactionClient;
 use super::delivery::BatchAck;
 use super::transaction::EndCall;
-use crate::core::error::Error as Cause;
+use crate::core::error::Cause;
 use crate::core::growth::{METADATA_MAX_AGE, PartitionCount};
 use crate::core::identity::{IDEMPOTENT_IN_FLIGHT_MAX, ProducerIdentity};
 use crate::core::machine::Answer;

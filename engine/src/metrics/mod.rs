@@ -19,12 +19,12 @@ use histograms::{Stage, Stages};
 
 /// Records one shard's metrics. The dispatcher asks for snapshots of them.
 #[derive(Default)]
-pub(crate) struct ShardMetrics {
+pub(crate) struct MetricsRecorder {
     counters: Counters,
     stages: Stages,
 }
 
-impl ShardMetrics {
+impl MetricsRecorder {
     /// Updates the counters: `metrics.count(|sum| sum.requests += 1)`.
     #[inline]
     pub fn count(&mut self, add: impl FnOnce(&mut Counters)) {

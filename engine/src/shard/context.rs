@@ -11,14 +11,14 @@ use crate::io::Io;
 use crate::io::buffers::Pool;
 use crate::messages::ControlBox;
 use crate::metadata::catalogue::Catalogue;
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 
 pub(super) struct Context<'a, I: Io> {
     pub events: &'a mut EventLoop<I>,
     pub work: &'a mut WorkBudget,
     pub offload: &'a mut Offload,
     pub disk: &'a mut Disk,
-    pub metrics: &'a mut ShardMetrics,
+    pub metrics: &'a mut MetricsRecorder,
     pub control: &'a mut ControlBox,
     pub config: &'a ShardConfig,
     pub pool: &'a Pool,

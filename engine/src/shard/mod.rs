@@ -108,7 +108,7 @@ use crate::messages::backpressure::MailboxWait;
 use crate::messages::downloads::DownloadLink;
 use crate::messages::{ControlBox, ToShard, WaitFlag};
 use crate::metadata::catalogue::Catalogue;
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::metrics::histograms::Stages;
 use crate::metrics::saturation::SaturationWatch;
 use crate::types::Micros;
@@ -225,7 +225,7 @@ struct Shard<I: Io> {
     work: WorkBudget,
     offload: Offload,
     disk: Disk,
-    metrics: ShardMetrics,
+    metrics: MetricsRecorder,
     /// The requested snapshots, oldest first: the refresh that each waits for, and its histograms.
     snapshots: VecDeque<(TotalsRefresh, Stages)>,
     connections: Connections,
@@ -279,7 +279,7 @@ impl<I: Io> Shard<I> {
             work: WorkBudget::new(QUOTA_NS),
             offload: Offload::default(),
             disk: Disk::new(&setup.drives, syncfs_file, stop_flushes),
-            metrics: ShardMetrics::default(),
+            metrics: MetricsRecorder::default(),
             snapshots: VecDeque::new(),
             connections: Connections::new(setup.listeners, config.connections_max, limits, &waker),
             partitions: Partitions::new(&limits, journal, setup.flushed_commit_dirs),

@@ -4,7 +4,7 @@
 //! A transactional request is taken in parts of many batches instead. The coordinator is asked
 //! about each part, and needs a flush to add its partitions to the transaction.
 
-use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, RequestError};
+use ringlog_kafka::{ApiKey, ProduceStep, ProduceStream, UnservedRequest};
 
 use super::decoded::Cost;
 use super::framing::NextFrame;
@@ -61,7 +61,7 @@ impl StreamedRequest {
         &mut self,
         window: &mut Window,
         limits: &ShardLimits,
-    ) -> Result<NextFrame, RequestError> {
+    ) -> Result<NextFrame, UnservedRequest> {
         let is_kept = |step: &ProduceStep| {
             !step.is_last() && step.payload_len <= limits.kafka_buffered_bytes_max
         };

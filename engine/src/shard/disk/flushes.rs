@@ -26,7 +26,7 @@ use std::collections::VecDeque;
 
 use super::flush_queue::{Client, FlushQueue, LogOp};
 use crate::io::{Errno, FileId, Io, Op};
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::shard::event_loop::EventLoop;
 use crate::shard::event_loop::label::Label;
 use crate::types::Micros;
@@ -252,7 +252,11 @@ impl Flushes {
     }
 
     /// Submits queued flushes, up to the limit in flight.
-    pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+    pub fn submit_queued<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        metrics: &mut MetricsRecorder,
+    ) {
         while let Some(others) = self.others.as_mut().filter(|it| it.in_flight < OTHER_OPS_MAX)
             && let Some(op) = others.queued.pop_front()
         {
@@ -291,7 +295,7 @@ impl Flushes {
         flush.submit(events);
     }
 
-    fn submit_syncfs<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+    fn submit_syncfs<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut MetricsRecorder) {
         let file = self.syncfs_file.expect("flushes are gathered only where there is one");
         self.queued.take_shareable(&mut self.in_syncfs);
         self.syncfs_since = events.now();

@@ -35,7 +35,7 @@ use super::event_loop::ids::ConnId;
 use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL, QUANTUM_BYTES};
 use crate::io::{Errno, FileId, Io, Op, WriteHow};
 use crate::log::{Partition, SharedFile};
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::policy::route::Route;
 use crate::types::{Handle, Micros};
 use admission::AppendAdmission;
@@ -215,7 +215,11 @@ impl Disk {
 
     /// Submits the queued flushes and closes. Call it once all logs have planned.
     #[inline]
-    pub fn submit_queued<I: Io>(&mut self, events: &mut EventLoop<I>, metrics: &mut ShardMetrics) {
+    pub fn submit_queued<I: Io>(
+        &mut self,
+        events: &mut EventLoop<I>,
+        metrics: &mut MetricsRecorder,
+    ) {
         self.lingering.close_unread(events);
         self.drives.iter_mut().for_each(|drive| drive.flushes.submit_queued(events, metrics));
     }
@@ -300,7 +304,7 @@ impl Disk {
         drive: usize,
         size: ReadSize,
         now: Micros,
-        metrics: &mut ShardMetrics,
+        metrics: &mut MetricsRecorder,
     ) -> bool {
         let Drive { setup, cold_reads, .. } = &mut self.drives[drive];
         cold_reads.fits(&setup.budget, size, now, metrics)

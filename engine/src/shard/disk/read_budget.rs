@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::io::drive_budget::{DriveBudget, DrivePermit};
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::policy::admit;
 use crate::types::Micros;
 
@@ -45,7 +45,7 @@ impl ReadBudget {
         budget: &Arc<DriveBudget>,
         size: ReadSize,
         now: Micros,
-        metrics: &mut ShardMetrics,
+        metrics: &mut MetricsRecorder,
     ) -> bool {
         if !admit::fits(self.in_flight_bytes, size.cost.into(), BYTES_MAX) {
             self.leave_queue();

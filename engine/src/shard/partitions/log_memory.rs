@@ -8,7 +8,7 @@ use super::totals::{Totals, TotalsRefresh};
 use crate::errors::ErrorCode;
 use crate::format::batch::scan;
 use crate::log::{FirstBatch, Partition};
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::request_error::RequestError;
 use crate::shard::config::ShardLimits;
 use crate::types::{Micros, WallMs};
@@ -87,7 +87,7 @@ impl LogMemory {
         slots: &mut Slots,
         totals: &mut Totals,
         scheduler: &mut Scheduler,
-        metrics: &mut ShardMetrics,
+        metrics: &mut MetricsRecorder,
         now: Micros,
         wall: WallMs,
     ) {
@@ -135,7 +135,7 @@ impl LogMemory {
         slots: &mut Slots,
         totals: &mut Totals,
         scheduler: &mut Scheduler,
-        metrics: &mut ShardMetrics,
+        metrics: &mut MetricsRecorder,
         wall: WallMs,
     ) {
         let mut active = Vec::new();

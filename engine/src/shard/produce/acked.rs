@@ -3,7 +3,7 @@
 
 use crate::errors::ErrorCode;
 use crate::log::LogAck;
-use crate::metrics::ShardMetrics;
+use crate::metrics::MetricsRecorder;
 use crate::metrics::histograms::Stage;
 use crate::protocol::offsets::{DeleteRecordsResponse, FlushResponse};
 use crate::protocol::produce::ProduceResponse;
@@ -18,7 +18,7 @@ pub(in crate::shard) fn ack_response(
     ack: &LogAck,
     log_start: Offset,
     request: &RequestState,
-    metrics: &mut ShardMetrics,
+    metrics: &mut MetricsRecorder,
 ) -> Response {
     if let Err(error) = ack.result {
         if matches!(request, RequestState::Produce { .. }) {

@@ -23,7 +23,7 @@ mod quorum;
 
 use ringlog_kafka::messages::ShareGroupHeartbeatResponse;
 use ringlog_kafka::{
-    ApiKey, Code, ParsedRequest, Request, RequestError, RequestHead, Response as KafkaResponse,
+    ApiKey, Code, ParsedRequest, Request, RequestHead, Response as KafkaResponse, UnservedRequest,
 };
 
 use super::Handlers;
@@ -171,9 +171,10 @@ fn refuse_share_consumer<I: Io>(
 
 /// Closes the connection of a request that cannot be parsed, as a Kafka broker does. Only
 /// ApiVersions has a response for that, which names the versions to try.
-fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestError) -> bool {
-    if let RequestError::Version {
-        head: head @ RequestHead { api: ApiKey::ApiVersions, .. }, ..
+fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &UnservedRequest) -> bool {
+    if let UnservedRequest::Version {
+        head: head @ RequestHead { api: ApiKey::ApiVersions, .. },
+        ..
     } = unserved
     {
         respond(refs, conn, RequestHead { version: 0, ..*head }, cluster::unknown_version().into());
@@ -181,7 +182,7 @@ fn refuse<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, unserved: &RequestEr
     }
     let why = match unserved {
         // A native hello parses as version 0 of Produce.
-        RequestError::Version { client_id, .. } if client_id.starts_with("ringlog") => {
+        UnservedRequest::Version { client_id, .. } if client_id.starts_with("ringlog") => {
             format!("client {client_id:?} speaks ringlog's protocol: use the port of --listen")
         }
         _ => unserved.to_string(),
