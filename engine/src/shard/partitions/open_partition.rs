@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
-use super::journal::JournalLink;
+use super::journal::link::JournalLink;
 use super::reopen::Reopen;
 use super::{Closing, NOBODY};
 use crate::io::prefetch::prefetch;

@@ -10,7 +10,7 @@
 
 use std::collections::VecDeque;
 
-use super::JournalConfig;
+use super::config::JournalConfig;
 use crate::types::Micros;
 
 /// The most logs that are being flushed, one by one and as a group.

@@ -15,7 +15,7 @@
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
-use super::JournalConfig;
+use super::config::JournalConfig;
 use crate::format::journal::{self, BLOCK_BYTES, CommitEnd, DIR_NAME, EXTENSION, GUARD_NAME};
 use crate::io::buffers::{BufList, Pool};
 use crate::io::op::OpenHow;

@@ -6,15 +6,18 @@
 //! | `commit.rs`     | gathers the logs' entries into one durable write          |
 //! | `files.rs`      | creates, retires and reuses the journal's files           |
 //! | `checkpoint.rs` | paces the flushes of the logs that let a file be retired  |
+//! | `config.rs`     | the settings                                              |
 //! | `link.rs`       | remembers which files name a partition                    |
 //!
 //! This file also ends write-behind, by age. The log's side is in `log::partition::journaled`, the
 //! format in `format::journal`, and the replay in `server::dirs`.
 
+pub(super) mod link;
+
 mod checkpoint;
 mod commit;
+mod config;
 mod files;
-mod link;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -22,7 +25,7 @@ use std::path::PathBuf;
 use super::Slots;
 use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
-use crate::format::journal::{BLOCK_BYTES, FILE_BYTES_MAX, PartitionKey};
+use crate::format::journal::PartitionKey;
 use crate::io::{Completion, Errno, Io};
 use crate::log::{JournalMode, Partition};
 use crate::messages::PartitionSpec;
@@ -36,62 +39,12 @@ use crate::types::{Micros, Offset};
 use checkpoint::CheckpointPacer;
 use commit::{Committer, Planned};
 use files::{Demand, JournalFiles};
+use link::JournalLink;
 
-pub(super) use link::JournalLink;
+pub use config::JournalConfig;
 
 /// This bounds the deferred writes that delay an iteration of the event loop, or a commit.
 const WRITES_PER_ITERATION: usize = 8;
-
-/// The settings of a shard's journals. The simulator chooses tiny ones.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct JournalConfig {
-    /// The size of the largest file. A multiple of 4096, and at least 8 KiB more than four times
-    /// `in_place_bytes`.
-    pub file_bytes: u64,
-    pub files_max: usize,
-    /// The files are opened with `O_DIRECT`.
-    pub direct: bool,
-    /// A log whose flushes average this many bytes flushes in place. At most 128 KiB.
-    pub in_place_bytes: u64,
-    /// Write-behind is on once commits without a pause between them have had this many entries.
-    /// With `usize::MAX` it is always off.
-    pub write_behind_logs: usize,
-    pub checkpoint_interval: Micros,
-    /// A log flushes in place once it has been the only one with appends for this long. One
-    /// `fdatasync` is no slower than a commit, and writes the bytes only once.
-    pub sole_writer_after: Option<Micros>,
-}
-
-impl Default for JournalConfig {
-    fn default() -> JournalConfig {
-        JournalConfig {
-            file_bytes: FILE_BYTES_MAX as u64,
-            files_max: 16,
-            direct: true,
-            in_place_bytes: 64 << 10,
-            write_behind_logs: 4,
-            checkpoint_interval: Micros(10_000_000),
-            sole_writer_after: Some(Micros(1_000_000)),
-        }
-    }
-}
-
-impl JournalConfig {
-    fn write_behind(&self, is_direct: bool, pool_bytes: usize) -> Option<WriteBehind> {
-        (self.write_behind_logs < usize::MAX)
-            .then(|| WriteBehind::new(self.write_behind_logs, is_direct, pool_bytes))
-    }
-
-    /// From this size on, a commit's time depends on the device's bandwidth more than its latency.
-    fn large_commit_bytes(&self) -> u64 {
-        4 * self.in_place_bytes
-    }
-
-    /// The nearest size that a file may have.
-    fn file_size(&self, bytes: u64) -> u64 {
-        bytes.min(self.file_bytes).next_multiple_of(BLOCK_BYTES as u64)
-    }
-}
 
 /// A partition's log and its link, if it uses this journal. A slot in a queue may have been
 /// given to another partition since.
