@@ -4,7 +4,13 @@
 //! these, and several of them guess a broker's features from single versions.
 //!
 //! A new API begins as a row of the table at the end of this file, with its fields in `messages/`.
-//! The compiler then asks for the right that it needs. The `is_about_` lists route it to a thread.
+//! The compiler then asks for the right that it needs. The `is_about_` lists choose its thread:
+//!
+//! | Listed as            | Its handler goes to                                                |
+//! |----------------------|--------------------------------------------------------------------|
+//! | groups, transactions | `src/server/groups/` or `src/server/transactions/`                 |
+//! | access               | `src/server/access/`                                               |
+//! | none of these        | `src/server/kafka/`, unless `shard/requests/kafka/` answers it     |
 
 use std::ops::RangeInclusive;
 

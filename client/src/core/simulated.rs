@@ -39,7 +39,7 @@ struct Log {
     /// The producer's epoch and next sequence number; `None` while it is unknown.
     producer: Option<(i16, i32)>,
     /// If true, an unknown producer must begin with sequence 0, as in a partition that never had
-    /// records. It is false for released servers, and once another producer has written.
+    /// records. It is false once another producer has written.
     takes_only_zero: bool,
     /// Number of the next appends that are refused as OVERLOADED.
     overloaded: u64,

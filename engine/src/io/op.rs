@@ -78,7 +78,7 @@ pub enum Op {
         more: bool,
     },
     /// Sends a file range with sendfile(2) -> `Bytes`, possibly short. Waits while the socket is
-    /// full. Blocks the thread on a page cache miss, so check [`Io::is_resident`] first.
+    /// full. Blocks the thread on a page cache miss, so check `Io::is_resident` first.
     Sendfile {
         socket: FileId,
         file: FileId,
@@ -385,7 +385,7 @@ impl From<Errno> for std::io::Error {
     }
 }
 
-/// The longest that [`Io::reap`] may sleep while nothing completes.
+/// The longest that `Io::reap` may sleep while nothing completes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Wait {
     /// Does not sleep.
@@ -402,7 +402,7 @@ impl Wait {
     }
 }
 
-/// Wakes a sleeping [`Io::reap`] from any thread. Wake-ups are never lost, but may be spurious.
+/// Wakes a sleeping `Io::reap` from any thread. Wake-ups are never lost, but may be spurious.
 #[derive(Clone)]
 pub struct Waker(pub Arc<dyn Fn() + Send + Sync>);
 

@@ -1,7 +1,7 @@
 //! The immutable list of all topics. Each topic change builds a new list for all shards.
 //!
-//! Only the [`TieringFlags`] and the [`Gauges`] in it change: a partition's shard publishes its offsets there, for any thread
-//! to read.
+//! Only the [`TieringFlags`] and the [`Gauges`] in it change. A partition's shard publishes its
+//! offsets in the latter, for any thread to read.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -153,8 +153,8 @@ impl TopicEntry {
     }
 }
 
-/// The settings of a topic for which the coordinator and the uploader cannot wait until they get the
-/// next catalogue.
+/// The settings of a topic for which the coordinator and the uploader cannot wait until they get
+/// the next catalogue.
 #[derive(Debug, Default)]
 pub struct TieringFlags {
     is_copied: AtomicBool,

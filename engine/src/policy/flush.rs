@@ -2,8 +2,8 @@
 //!
 //! `log::durable` runs the flushes. `docs/durability.md` explains the guarantees.
 //!
-//! A new policy is a variant of [`FlushPolicy`]. The compiler then asks for all that `policy/` has to
-//! decide about it, and no other folder matches on the variants to run one.
+//! A new policy is a variant of [`FlushPolicy`]. The compiler then asks for each decision about
+//! it, all of which are in `policy/`: the logs and the shard only ask those.
 
 use std::fmt;
 use std::str::FromStr;

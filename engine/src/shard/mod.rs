@@ -27,23 +27,23 @@
 //!   plan_scheduled         partitions/plan.rs         calls Partition::plan for each such log
 //!   A plan_writes          log/write/mod.rs           emits the write to the segment
 //!     Disk::submit         disk/mod.rs                passes it to the event loop, or holds it
-//!   B plan_commit          partitions/journal/mod.rs  makes one durable write of many logs' appends
+//!   B plan_commit          partitions/journal/mod.rs  emits one durable write for many logs
 //! reap                     event_loop/mod.rs          the next iteration gives it to the kernel
 //! dispatch_completions     the disk has answered
-//!   A on_log_done          partitions/plan.rs         calls Partition::on_done: the append is written
-//!   B on_commit_done       partitions/plan.rs         calls on_committed: the append is durable
+//!   A on_log_done          partitions/plan.rs         calls Partition::on_done: it is written
+//!   B on_commit_done       partitions/plan.rs         calls Partition::on_committed: it is durable
 //! plan_logs
-//!   A plan_flushes         log/durable/flush.rs       emits the fdatasync, which takes the write's
-//!                                                     way; with its completion the append is durable
+//!   A plan_flushes         log/durable/flush.rs       emits the fdatasync, which takes the same
+//!                                                     way; after its completion it is durable
 //!   drain_acks             log/partition/mod.rs       takes the acks that Acks::release has freed
 //!   ack_response           produce/acked.rs           fills the reserved place
 //! send_responses
 //!   Connections::send      connections/send.rs        encodes and sends what is ready, in order
 //! ```
 //!
-//! Route A is *in place*, and B the *journal*. B writes the segment too, as A does, but its ack waits
-//! only for the commit. Under a policy such as `os`, the ack follows A's write. With `remote.acks`,
-//! `produce/remote_acks.rs` holds it before `ack_response` until the bucket has the records.
+//! Route A is *in place*, and B the *journal*. B writes the segment too, as A does, but its ack
+//! waits only for the commit. Under a policy such as `os`, the ack follows A's write. With
+//! `remote.acks`, `produce/remote_acks.rs` holds the ack until the bucket has the records.
 //!
 //! A fetch goes from `requests/` through `fetch/locate.rs`, `fetch/source.rs` and `fetch/reply.rs`.
 //!

@@ -156,8 +156,8 @@ impl SimulatedShard {
         self.shard.work = WorkBudget::new(quota);
     }
 
-    /// Spares a simulation large appends. They count as bulk from `burst` bytes on, and from `large`
-    /// on they are prepared ahead of their turn, and written back.
+    /// Spares a simulation large appends. They count as bulk from `burst` bytes on, and from
+    /// `large` on they are prepared ahead of their turn, and written back.
     pub fn lower_bulk_bytes(&mut self, burst: u64, large: u64) {
         self.shard.disk.lower_bulk_bytes(burst, large);
     }

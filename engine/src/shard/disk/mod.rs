@@ -298,7 +298,7 @@ impl Disk {
         }
     }
 
-    /// Returns true if a cold read may begin now. The caller then counts it in [`Disk::cold_reads`].
+    /// Returns true if a cold read may begin now. [`Disk::cold_reads`] must then count it.
     pub fn admit_read(
         &mut self,
         drive: usize,

@@ -23,7 +23,6 @@ macro_rules! unless {
 pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Option<Response> {
     let request = &received.request;
     let group = |operation, name| rights.check(operation, Resource::Group(name)).err();
-    let cluster = |operation| rights.check(operation, Resource::Cluster).err();
     Some(match request {
         Request::JoinGroup(r) => {
             unless!(group(Read, &r.group_id), JoinGroupResponse, protocol_name: Some("".into()))
@@ -43,25 +42,16 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         | Request::TxnOffsetCommit(_)
         | Request::EndTxn(_)
         | Request::WriteTxnMarkers(_) => transaction_refused(rights, received)?,
-        Request::ElectLeaders(r) => election_refused(r, cluster(Alter)?.into()).into(),
-        Request::ListPartitionReassignments(_) => {
-            unless!(cluster(Describe), ListPartitionReassignmentsResponse)
-        }
-        Request::DescribeLogDirs(_) => unless!(cluster(Describe), DescribeLogDirsResponse),
-        Request::ListConfigResources(_) => {
-            unless!(cluster(DescribeConfigs), ListConfigResourcesResponse)
-        }
-        Request::DescribeClientQuotas(_) => {
-            unless!(cluster(DescribeConfigs), DescribeClientQuotasResponse)
-        }
-        Request::DescribeAcls(_) | Request::DescribeUserScramCredentials(_) => {
-            let denied = cluster(Describe)?;
-            access_failure(request, denied.into(), denied.to_string())
-        }
-        Request::CreateAcls(_) | Request::DeleteAcls(_) | Request::AlterUserScramCredentials(_) => {
-            let denied = cluster(Alter)?;
-            access_failure(request, denied.into(), denied.to_string())
-        }
+        Request::ElectLeaders(_)
+        | Request::ListPartitionReassignments(_)
+        | Request::DescribeLogDirs(_)
+        | Request::ListConfigResources(_)
+        | Request::DescribeClientQuotas(_)
+        | Request::DescribeAcls(_)
+        | Request::DescribeUserScramCredentials(_)
+        | Request::CreateAcls(_)
+        | Request::DeleteAcls(_)
+        | Request::AlterUserScramCredentials(_) => cluster_refused(rights, request)?,
         // Their handlers check each item that the request names, or that the response lists.
         Request::Produce(_) // Write, on topic and transactional id
         | Request::Fetch(_) // Read
@@ -93,6 +83,32 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         Request::SaslHandshake(_) | Request::SaslAuthenticate(_) => return None,
         // Every client is refused.
         Request::ShareGroupHeartbeat(_) => return None,
+    })
+}
+
+fn cluster_refused(rights: &Rights, request: &Request) -> Option<Response> {
+    let cluster = |operation| rights.check(operation, Resource::Cluster).err();
+    Some(match request {
+        Request::ElectLeaders(r) => election_refused(r, cluster(Alter)?.into()).into(),
+        Request::ListPartitionReassignments(_) => {
+            unless!(cluster(Describe), ListPartitionReassignmentsResponse)
+        }
+        Request::DescribeLogDirs(_) => unless!(cluster(Describe), DescribeLogDirsResponse),
+        Request::ListConfigResources(_) => {
+            unless!(cluster(DescribeConfigs), ListConfigResourcesResponse)
+        }
+        Request::DescribeClientQuotas(_) => {
+            unless!(cluster(DescribeConfigs), DescribeClientQuotasResponse)
+        }
+        Request::DescribeAcls(_) | Request::DescribeUserScramCredentials(_) => {
+            let denied = cluster(Describe)?;
+            access_failure(request, denied.into(), denied.to_string())
+        }
+        Request::CreateAcls(_) | Request::DeleteAcls(_) | Request::AlterUserScramCredentials(_) => {
+            let denied = cluster(Alter)?;
+            access_failure(request, denied.into(), denied.to_string())
+        }
+        _ => unreachable!("the request needs no right on the cluster"),
     })
 }
 

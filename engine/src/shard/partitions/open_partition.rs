@@ -422,7 +422,7 @@ impl OpenPartition {
             self.is_poison_reported = true;
             cx.control.send(ToControl::Poisoned(handle));
         }
-        // The control thread reads the log start offset from the gauges, which were published above.
+        // The control thread reads the log start offset from the gauges published above.
         if self.log.start_to_save(cx.events.now()).is_some() {
             cx.control.send(ToControl::SaveStart { shard: cx.config.id, handle });
         }

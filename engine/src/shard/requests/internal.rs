@@ -1,5 +1,5 @@
-//! Runs the appends and reads of `messages::internal`. An internal append is validated like a client's,
-//! needs neither a grant nor a sequence, and is always acked as durable.
+//! Runs the appends and reads of `messages::internal`. An internal append is validated like a
+//! client's, needs neither a grant nor a sequence, and is always acked as durable.
 
 use std::collections::{HashMap, VecDeque};
 use std::task::Poll;

@@ -88,11 +88,11 @@ fn handle_parsed<I: Io>(
     rights: &Rights,
 ) -> bool {
     let Some(cluster) = refs.connections.kafka(conn).map(|it| it.cluster()) else { return false };
-    let received =
-        match ParsedRequest::read_bounded(&frame, refs.connections.limits().kafka_items_max) {
-            Ok(received) => received,
-            Err(unserved) => return refuse(refs, conn, &unserved),
-        };
+    let items_max = refs.connections.limits().kafka_items_max;
+    let received = match ParsedRequest::read_bounded(&frame, items_max) {
+        Ok(received) => received,
+        Err(unserved) => return refuse(refs, conn, &unserved),
+    };
     if let Request::ApiVersions(request) = &received.request
         && let Some(kafka) = refs.connections.kafka(conn)
     {
@@ -111,9 +111,7 @@ fn handle_parsed<I: Io>(
             let queued = QueuedFetch::kafka(fetch, refs.cx.config.fetch_bytes_max);
             handlers.fetches.queue(refs, conn, None, queued);
         }
-        Request::ListOffsets(request) => {
-            offsets::list(refs, &mut handlers.fetches, origin, request)
-        }
+        Request::ListOffsets(asked) => offsets::list(refs, &mut handlers.fetches, origin, asked),
         Request::DeleteRecords(request) => offsets::delete_records(refs, origin, request),
         Request::OffsetForLeaderEpoch(request) => offsets::epoch_ends(refs, origin, request),
         Request::DescribeProducers(request) => {
