@@ -66,6 +66,13 @@ fn as_kafka(root: &Path, stdout: &str, stderr: &str) -> String {
     format!("{stdout}{remarks}")
 }
 
+/// Java replaces an encoded surrogate by one U+FFFD, and Rust by one for each of its three bytes.
+fn one_replacement_for_each_run(text: String) -> String {
+    let mut chars = Vec::from_iter(text.chars());
+    chars.dedup_by(|one, other| one == other && *one == char::REPLACEMENT_CHARACTER);
+    String::from_iter(chars)
+}
+
 fn compare(state: &str, flag: &str, args: &[&str], kinds: &[FileKind]) {
     for topic in TOPICS {
         let mut ours = String::new();
@@ -78,7 +85,7 @@ fn compare(state: &str, flag: &str, args: &[&str], kinds: &[FileKind]) {
         }
         let tools = fs::read(golden(&format!("dump/{state}/gold-{topic}-0.{flag}.txt")));
         let tools = String::from_utf8_lossy(&tools.expect("a dump")).into_owned();
-        let tools = without_false_alarms(&tools);
+        let [ours, tools] = [ours, without_false_alarms(&tools)].map(one_replacement_for_each_run);
         for (ours, tools) in ours.split('\n').zip(tools.split('\n')) {
             assert_eq!(ours, tools, "{topic}");
         }

@@ -35,31 +35,6 @@ pub fn empty_line(path: &str) -> String {
     format!("{path} is empty.")
 }
 
-/// Decodes text as Java does. There is one difference from `String::from_utf8_lossy`: an encoded
-/// surrogate (the byte ED, one of A0 to BF, and a third one) becomes one U+FFFD, not three.
-fn lossy(bytes: &[u8]) -> Cow<'_, str> {
-    if let Ok(text) = std::str::from_utf8(bytes) {
-        return Cow::Borrowed(text);
-    }
-    let mut text = String::with_capacity(bytes.len());
-    let mut continues = 0;
-    for chunk in bytes.utf8_chunks() {
-        if !chunk.valid().is_empty() {
-            continues = 0;
-            text.push_str(chunk.valid());
-        }
-        match chunk.invalid() {
-            [] => {}
-            [0x80..=0xbf] if continues > 0 => continues -= 1,
-            broken => {
-                continues = if broken == [0xed] { 2 } else { 0 };
-                text.push(char::REPLACEMENT_CHARACTER);
-            }
-        }
-    }
-    Cow::Owned(text)
-}
-
 fn optional_long(value: Option<i64>) -> String {
     value.map_or("OptionalLong.empty".into(), |value| format!("OptionalLong[{value}]"))
 }
@@ -116,7 +91,8 @@ pub fn record_line(unpacked: &Unpacked<'_>, header: &BatchHeader, data: bool) ->
     let _ = match unpacked.own_crc {
         Some((crc, holds)) => write!(line, " isValid: {holds} crc: {crc}"),
         None => {
-            let keys: Vec<Cow<'_, str>> = record.headers.map(|header| lossy(header.key)).collect();
+            let keys: Vec<Cow<'_, str>> =
+                record.headers.map(|header| String::from_utf8_lossy(header.key)).collect();
             write!(line, " sequence: {} headerKeys: [{}]", record.sequence, keys.join(","))
         }
     }; // cannot fail for a String
@@ -143,7 +119,7 @@ fn data_text(record: &Record<'_>) -> String {
     let mut text = String::new();
     for (name, bytes) in [("key", record.key), ("payload", record.value)] {
         if let Some(bytes) = bytes {
-            let _ = write!(text, " {name}: {}", lossy(bytes)); // cannot fail for a String
+            let _ = write!(text, " {name}: {}", String::from_utf8_lossy(bytes)); // cannot fail for a String
         }
     }
     text
