@@ -149,7 +149,7 @@ fn a_key_separator_means_what_it_means_to_consume_or_else_what_it_always_has() {
 #[test]
 fn blank_json_lines_are_skipped_and_still_count_in_the_line_to_resume_at() {
     let server = server_with(&["t"], "1");
-    let lines = "\n{\"value\":\"a\"}\r\n\r\n \t\n{\"value\":\"b\"}\n\n";
+    let lines = "\n{\"value\":\"a\"}\r\n\r\n \t\n\u{feff}{\"value\":\"b\"}\n\n";
     assert_eq!(produce(&server, "t", &JSON, lines), (0, String::new()));
     let (code, error) = produce(&server, "t", &JSON, "\n\nwrong\n");
     assert!(code == 1 && error.contains("line 3 is not"), "{error}");

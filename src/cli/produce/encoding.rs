@@ -52,6 +52,8 @@ pub struct Transcoder<R> {
     state: InputState,
     undecoded: Vec<u8>,
     ready: VecDeque<u8>,
+    /// Only its byte-order mark says that the input is UTF-16LE.
+    refuses_nul: bool,
     /// True until the first chunk has been checked for a CR, which would end up in a record.
     warns_of_cr: bool,
     /// Prints a message for the user.
@@ -65,6 +67,7 @@ impl<R: Read> Transcoder<R> {
             state: InputState::Starting(encoding),
             undecoded: Vec::new(),
             ready: VecDeque::new(),
+            refuses_nul: false,
             warns_of_cr: warns_of_cr && encoding != Encoding::Bytes,
             tell,
         }
@@ -92,6 +95,13 @@ impl<R: Read> Transcoder<R> {
                 DecoderResult::InputEmpty => {}
                 _ => self.state = InputState::Malformed(decoder.encoding()),
             }
+            // The mark of UTF-32 begins like that of UTF-16, and the records would be changed.
+            if self.refuses_nul
+                && let Some(at) = text.find('\0')
+            {
+                text.truncate(at);
+                self.state = InputState::Malformed(UTF_16LE);
+            }
             bytes = text.into_bytes();
         }
         if !bytes.is_empty() && std::mem::take(&mut self.warns_of_cr) {
@@ -107,6 +117,7 @@ impl<R: Read> Transcoder<R> {
             return;
         };
         if flag == Encoding::Auto {
+            self.refuses_nul = encoding == UTF_16LE;
             (self.tell)(&format!(
                 "the input has the byte-order mark of {}: its text is sent as UTF-8, without the \
                  mark (--encoding bytes sends it unchanged)",
@@ -225,6 +236,8 @@ mod tests {
         assert!(read(&cut, Encoding::Auto, 3).is_err(), "half a unit");
         cut.push(0xd8);
         assert!(read(&cut, Encoding::Auto, 3).is_err(), "half a character");
+        let utf_32 = "\u{feff}a\n".chars().flat_map(|one| u32::from(one).to_le_bytes());
+        assert!(read(&Vec::from_iter(utf_32), Encoding::Auto, 3).is_err(), "UTF-32");
     }
 
     #[test]

@@ -75,7 +75,8 @@ impl<'a> JsonLineParser<'a> {
     /// Returns `None` for a blank line.
     #[inline]
     pub(crate) fn parse(&mut self, line: &'a [u8]) -> Result<Option<JsonLine<'a>>, JsonLineError> {
-        self.rest = line;
+        // `cat` of files from Windows leaves a byte-order mark in front of a line.
+        self.rest = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
         self.skip_whitespace();
         if self.rest.is_empty() {
             return Ok(None);
