@@ -1,6 +1,7 @@
 //! `ringlog topic delete-records` and `ringlog topic roll`.
 
 use clap::Args;
+use ringlog_client::Start;
 
 use super::confirm_deletion;
 use crate::cli::Failure;
@@ -56,7 +57,12 @@ pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
     let client = args.server.connect()?;
     confirm_deletion(&args.topic)?;
     partitions::selected(&client, &args.topic, args.partition)?.each(
-        |partition| client.delete_records(&args.topic, partition, args.before),
+        |partition| {
+            // A request for `end` cannot be repeated, so each would take a new connection.
+            let end = || client.offset_at(&args.topic, partition, &Start::Latest);
+            let before = if args.before < 0 { end()? } else { args.before };
+            client.delete_records(&args.topic, partition, before)
+        },
         |partition, start| print_line(&format!("{}-{partition}: starts at {start}", args.topic)),
     )
 }
