@@ -85,6 +85,10 @@ impl Client {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner).session.fork(net)
     }
 
+    pub(crate) fn adopt_routes<N: Net>(&self, fork: Session<N>) {
+        self.calls.lock().unwrap_or_else(PoisonError::into_inner).session.adopt_routes(fork);
+    }
+
     /// Returns a builder for a producer.
     pub fn producer(&self, topic: &str) -> ProducerBuilder<Client> {
         ProducerBuilder::new(self.clone(), topic)

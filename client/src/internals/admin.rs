@@ -40,7 +40,11 @@ pub struct BusiestPartitions {
 impl Client {
     /// Opens a dedicated connection to a shard, for pipelined or slow requests.
     pub fn open(&self, shard: ShardId) -> std::result::Result<Connection, Cause> {
-        block_on(self.fork(BlockingNet).open(shard)).map(Connection::new)
+        let mut fork = self.fork(BlockingNet);
+        let link = block_on(fork.open(shard))?;
+        // After a failover, the next call must not wait for the lost machine again.
+        self.adopt_routes(fork);
+        Ok(Connection::new(link))
     }
 
     /// Sends a request to a shard, without retries. Returns the body of the response.

@@ -78,6 +78,11 @@ impl<N: Net> Session<N> {
         Session { net, settings, routes, links, metadata }
     }
 
+    /// Takes over what a fork has learnt about the server's addresses.
+    pub fn adopt_routes<M: Net>(&mut self, fork: Session<M>) {
+        self.routes = fork.routes;
+    }
+
     /// Returns true if a server that has fallen silent may be replaced by its standby.
     pub fn may_fail_over(&self) -> bool {
         self.routes.has_standby() || self.info().features & FAILOVER != 0
