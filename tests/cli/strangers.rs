@@ -3,7 +3,9 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
+use super::produce::server_with;
 use super::{output_of, ringlog};
 
 /// Listens on a free port and hands every connection to `serve`.
@@ -64,4 +66,23 @@ fn who_answers_in_another_protocol_is_named() {
             );
         }
     }
+}
+
+#[test]
+fn a_consumer_connects_again_if_its_first_connections_are_closed() {
+    let (server, closed) = (server_with(&["t"], "1"), AtomicUsize::new(0));
+    let behind = server.address.clone();
+    let address = stranger(move |mut client| {
+        if closed.fetch_add(1, Ordering::SeqCst) < 2 {
+            return;
+        }
+        let mut upstream = TcpStream::connect(&behind).expect("connects");
+        let mut ends =
+            (upstream.try_clone().expect("a clone"), client.try_clone().expect("a clone"));
+        std::thread::spawn(move || std::io::copy(&mut ends.0, &mut ends.1));
+        std::thread::spawn(move || std::io::copy(&mut client, &mut upstream));
+    });
+    let output = ringlog().args(["consume", "t", "--server", &address]).output().expect("runs");
+    let (code, _, error) = output_of(&output);
+    assert_eq!(code, 0, "{error}");
 }
