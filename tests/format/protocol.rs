@@ -380,9 +380,9 @@ proptest! {
             .collect();
         let isolation =
             if committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        let parts = Parts::List(&parts);
+        let (parts, may_defer) = (Parts::List(&parts), max_bytes % 2 == 1);
         exact!(
-            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer: max_bytes % 2 == 1, parts },
+            FetchRequest { max_bytes, min_bytes, max_wait_ms, isolation, may_defer, parts },
             FetchRequest
         );
     }

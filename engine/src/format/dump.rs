@@ -119,7 +119,8 @@ fn data_text(record: &Record<'_>) -> String {
     let mut text = String::new();
     for (name, bytes) in [("key", record.key), ("payload", record.value)] {
         if let Some(bytes) = bytes {
-            let _ = write!(text, " {name}: {}", String::from_utf8_lossy(bytes)); // cannot fail for a String
+            // Writing to a String cannot fail.
+            let _ = write!(text, " {name}: {}", String::from_utf8_lossy(bytes));
         }
     }
     text

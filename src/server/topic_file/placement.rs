@@ -33,9 +33,9 @@ pub(crate) struct TopicPlacement {
 }
 
 impl TopicPlacement {
-    /// The leader epoch with which an added partition begins. Before a failover, the old server of a
-    /// pair may have added the same partition on another shard. The takeover has raised the topic's
-    /// other partitions above all epochs of that server, so their lowest epoch is safe.
+    /// The leader epoch with which an added partition begins. Before a failover, the old server of
+    /// a pair may have added the same partition on another shard. The takeover has raised the
+    /// topic's other partitions above all epochs of that server, so their lowest epoch is safe.
     pub fn first_epoch(&self) -> i32 {
         self.epochs.iter().copied().filter(|epoch| *epoch >= 0).min().unwrap_or(0)
     }
