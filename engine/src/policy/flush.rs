@@ -2,8 +2,9 @@
 //!
 //! `log::durable` runs the flushes. `docs/durability.md` explains the guarantees.
 //!
-//! A new policy is a variant of [`FlushPolicy`]. The compiler then asks for each decision about
-//! it, all of which are in `policy/`: the logs and the shard only ask those.
+//! A new policy is a variant of [`FlushPolicy`], with its name in `from_str`. The compiler then
+//! asks for its guarantees. It flushes in place by `fdatasync`, unless `route.rs` says otherwise.
+//! The logs and the shard name no variant.
 
 use std::fmt;
 use std::str::FromStr;
@@ -54,13 +55,25 @@ impl FlushPolicy {
         }
     }
 
+    /// The time for which a group commit waits for more appends. `None` without group commit.
+    #[inline]
+    pub fn linger(self) -> Option<Micros> {
+        match self {
+            FlushPolicy::Group { linger } => Some(linger),
+            _ => None,
+        }
+    }
+
     /// True if each append is flushed within a millisecond.
     #[inline]
     pub fn flushes_at_once(self) -> bool {
-        match self {
-            FlushPolicy::Group { linger } => linger <= Micros(1_000),
-            policy => policy.promises_durable(),
-        }
+        self.promises_durable() && self.linger().is_none_or(|linger| linger <= Micros(1_000))
+    }
+
+    /// True if each append gets a write and a flush of its own.
+    #[inline]
+    pub fn flushes_each_append(self) -> bool {
+        self == FlushPolicy::Each
     }
 
     /// True if acks are delayed once the unflushed data reaches a bound.

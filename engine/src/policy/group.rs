@@ -24,8 +24,7 @@ pub fn takes(
     if slices == 0 {
         return true;
     }
-    let alone = policy == FlushPolicy::Each;
-    !alone
+    !policy.flushes_each_append()
         && slices < limits.slices_max.min(SLICES_MAX)
         && bytes.saturating_add(next) <= limits.bytes_max
 }
@@ -37,9 +36,10 @@ pub fn may_write(
     in_flight_max: usize,
     unflushed: bool,
 ) -> bool {
-    match policy {
-        FlushPolicy::Each => in_flight == 0 && !unflushed,
-        _ => in_flight < in_flight_max,
+    if policy.flushes_each_append() {
+        in_flight == 0 && !unflushed
+    } else {
+        in_flight < in_flight_max
     }
 }
 

@@ -10,7 +10,6 @@ use crate::log::op_sink::Task;
 use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
-use crate::policy::FlushPolicy;
 use crate::policy::flush::{FlushDecision, FlushState, decide};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
@@ -29,7 +28,7 @@ impl Durable {
         cx: &mut Context<'_>,
     ) {
         let is_asked = cx.is_closing() || self.old_policy.is_some();
-        let is_group_without_linger = cx.policy == FlushPolicy::Group { linger: Micros(0) };
+        let is_group_without_linger = cx.policy.linger() == Some(Micros(0));
         let may_delay =
             is_group_without_linger && !is_asked && rate.flush_bytes() < DELAYED_BYTES_MAX;
         let is_in_place = is_asked || self.awaits_flush_in_place();

@@ -9,7 +9,6 @@ use crate::log::context::CloseState;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::write::StagedAppend;
-use crate::policy::FlushPolicy;
 use crate::policy::route::{JournalLoad, Route, route};
 use crate::types::{Micros, Offset};
 
@@ -82,7 +81,7 @@ impl Partition {
     /// The time until which the appends may wait for others, if the policy has a linger.
     #[inline]
     pub(crate) fn linger_end(&self) -> Option<Micros> {
-        let FlushPolicy::Group { linger } = self.common.config.flush else { return None };
+        let linger = self.common.config.flush.linger()?;
         (linger > Micros(0)).then(|| self.tail.waiting_since().plus(linger))
     }
 

@@ -309,7 +309,7 @@ impl Writer {
         out: &mut OpSink,
     ) -> Option<Offset> {
         let blocks = self.blocks.as_mut().expect("the caller looked");
-        let is_each = rules.policy == FlushPolicy::Each;
+        let is_each = rules.policy.flushes_each_append();
         while !(is_each && blocks.has_unsent())
             && let Some(next) = self.staged.pop_front()
         {
