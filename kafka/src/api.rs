@@ -4,13 +4,16 @@
 //! these, and several of them guess a broker's features from single versions.
 //!
 //! A new API begins as a row of the table at the end of this file, with its fields in `messages/`.
-//! The compiler then asks for the right that it needs. The `is_about_` lists choose its thread:
+//! The compiler then asks for the right that it needs, in the shard's `guard/kafka.rs`, and the
+//! tests ask for its golden frames and send it once. The `is_about_` lists choose its thread:
 //!
-//! | Listed as            | Its handler goes to                                                |
-//! |----------------------|--------------------------------------------------------------------|
-//! | groups, transactions | `src/server/groups/` or `src/server/transactions/`                 |
-//! | access               | `src/server/access/`                                               |
-//! | none of these        | `src/server/kafka/`, unless `shard/requests/kafka/` answers it     |
+//! | It is about, or needs | Its handler goes to                                             |
+//! |-----------------------|-----------------------------------------------------------------|
+//! | groups, transactions  | `src/server/groups/` or `src/server/transactions/`              |
+//! | access                | `src/server/access/`                                            |
+//! | only the catalogue    | `engine/src/metadata/cluster.rs`                                |
+//! | a partition's log     | `engine/src/shard/requests/kafka/`, where it checks its rights  |
+//! | anything else         | `src/server/kafka/`                                             |
 
 use std::ops::RangeInclusive;
 

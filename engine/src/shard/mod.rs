@@ -5,7 +5,8 @@
 //!
 //! # The way of an append
 //!
-//! Each unindented name is a step of the iteration. Files are in this folder, or else in `../log/`.
+//! Each unindented name is a step in `iteration.rs`. `log/` and `policy/` are beside this folder.
+//! `Partition` is the log, and an `OpenPartition` holds it together with the shard's state for it.
 //!
 //! ```text
 //! dispatch_completions     the socket has bytes
@@ -13,37 +14,43 @@
 //! handle_requests
 //!   next_request           connections/receive.rs     cuts off one frame
 //!   handle_native          requests/native.rs         authorizes it
-//!   parse_native_append    produce/request.rs
-//!     or handle_produce    requests/kafka/produce.rs  makes one append for each partition
+//!     parse_native_append  produce/request.rs
+//!   or handle_kafka        requests/kafka/mod.rs      parses it
+//!     handle_produce       requests/kafka/produce.rs  authorizes, makes an append per partition
 //!   verify_and_stage       produce/request.rs         checks its transaction, if it has one
 //!   stage_in_partition     produce/mod.rs             finds the log, and schedules it
-//!   validate_and_stage     produce/mod.rs             asks disk/ for admission, checks the batches
+//!   validate_and_stage     produce/mod.rs             applies backpressure, checks the batches
 //!   append_to_log          produce/mod.rs
 //!   Partition::append      log/partition/append.rs    drops a duplicate, assigns the offsets
-//!     dispatch             log/partition/journaled.rs takes route A or B, by policy/route.rs
+//!     take_route           log/partition/journaled.rs queues it for A or B, by policy/route.rs
 //!     Acks::wait           log/acks.rs                parks the ack
 //!   queue_outcome          produce/request.rs         reserves the response's place in the order
 //! plan_logs
 //!   plan_scheduled         partitions/plan.rs         calls Partition::plan for each such log
 //!   A plan_writes          log/write/mod.rs           emits the write to the segment
-//!     Disk::submit         disk/mod.rs                passes it to the event loop, or holds it
-//!   B plan_commit          partitions/journal/mod.rs  emits one durable write for many logs
-//! reap                     event_loop/mod.rs          the next iteration gives it to the kernel
+//!     Disk::submit         disk/mod.rs                queues it, once it has its turn on the drive
+//!   B plan_commit          partitions/journal/mod.rs  queues one durable write for many logs
+//! reap                     event_loop/mod.rs          submits the queue, and waits for completions
 //! dispatch_completions     the disk has answered
 //!   A on_log_done          partitions/plan.rs         calls Partition::on_done: it is written
 //!   B on_commit_done       partitions/plan.rs         calls Partition::on_committed: it is durable
+//! plan_logs                (A only)
+//!   A plan_flushes         log/durable/flush.rs       emits the fdatasync, which goes through
+//!                                                     Disk::submit, reap and on_log_done as well
+//! dispatch_completions     the completion that makes it durable, in A or B, ends in
+//!   advance_watermarks     log/partition/mod.rs       has Acks::release free the ack
 //! plan_logs
-//!   A plan_flushes         log/durable/flush.rs       emits the fdatasync, which takes the same
-//!                                                     way; after its completion it is durable
-//!   drain_acks             log/partition/mod.rs       takes the acks that Acks::release has freed
-//!   ack_response           produce/acked.rs           fills the reserved place
+//!   drain_acks             log/partition/mod.rs       takes the freed acks
+//!   ack_response           produce/acked.rs           builds the response
+//!   Connections::respond   connections/mod.rs         puts it in the reserved place
 //! send_responses
-//!   Connections::send      connections/send.rs        encodes and sends what is ready, in order
+//!   Connections::send      connections/send.rs        encodes what is ready, for the next reap
 //! ```
 //!
-//! Route A is *in place*, and B the *journal*. B writes the segment too, as A does, but its ack
-//! waits only for the commit. Under a policy such as `os`, the ack follows A's write. With
-//! `remote.acks`, `produce/remote_acks.rs` holds the ack until the bucket has the records.
+//! A is *in place*. B, the *journal*, takes small appends under the policy `group` while several
+//! logs are written. `Route` divides both further. B writes the segment too, before or after the
+//! commit, but its ack waits only for the commit. Under `os`, and with `RWF_DSYNC`, the ack follows
+//! A's write. With `remote.acks`, `produce/remote_acks.rs` holds it until the bucket has a copy.
 //!
 //! A fetch goes from `requests/` through `fetch/locate.rs`, `fetch/source.rs` and `fetch/reply.rs`.
 //!

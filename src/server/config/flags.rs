@@ -1,5 +1,8 @@
 //! The list of server settings, by subject. It generates the flags, their environment variables,
 //! `serve --help`, and the keys and comments of the settings file.
+//!
+//! A new flag is a row of the list. `ServerConfig` gives it its default, and `shard_threads.rs`
+//! hands it to the shards if they need it.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -279,7 +279,7 @@ impl Partition {
         if self.common.config.direct {
             self.segments.active_mut().space_mut().note_blocks(append.end.pos);
         }
-        self.dispatch(append, now);
+        self.take_route(append, now);
     }
 
     /// Queues a waiter for everything staged so far.

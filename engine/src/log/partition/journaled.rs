@@ -87,7 +87,7 @@ impl Partition {
 
     /// Sends a staged append through the journal, or to the writer for a flush in place.
     #[inline(always)]
-    pub(super) fn dispatch(&mut self, append: StagedAppend, now: Micros) {
+    pub(super) fn take_route(&mut self, append: StagedAppend, now: Micros) {
         let route = self.route_for(|| self.tail.waiting_bytes() + append.bytes.len() as u64);
         if route.is_journaled() {
             let pool = (route == Route::WriteBehind).then_some(&self.common.pool);
