@@ -131,12 +131,12 @@ pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
     launch(flags, |_| Ok(()))?.ok_or_else(exited_in_startup)
 }
 
-/// Calls `before_listening` before the addresses are announced, because a supervisor may send a
+/// Calls `before_bind` before the addresses are announced, because a supervisor may send a
 /// signal as soon as it sees them. A standby calls it before it waits, and returns `None` if it is
 /// stopped.
 fn launch(
     flags: Flags,
-    before_listening: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError> + Send + 'static,
+    before_bind: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError> + Send + 'static,
 ) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
@@ -167,7 +167,7 @@ fn launch(
         (to_control.clone(), Reports { ready, readiness, remote, rules, certificates });
     let thread = std::thread::Builder::new()
         .name("control".to_string())
-        .spawn(move || serve(config, sender, from_shards, &reports, before_listening))
+        .spawn(move || serve(config, sender, from_shards, &reports, before_bind))
         .map_err(|e| RunError::Failed(format!("starting the control thread: {e}")))?;
     match is_ready.recv() {
         Ok((addresses, kafka)) => {
@@ -231,13 +231,13 @@ fn serve(
     sender: SyncSender<ToDispatcher>,
     messages: Receiver<ToDispatcher>,
     Reports { ready, readiness, remote, rules, certificates }: &Reports,
-    before_listening: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError>,
+    before_bind: impl FnOnce(SyncSender<ToDispatcher>) -> Result<(), RunError>,
 ) -> Result<(), RunError> {
     switch_user(&config)?;
     let mut chosen = choose_engine(&config)?;
     let descriptors = preflight::descriptors(&config).map_err(RunError::Failed)?;
-    let mut before_listening = Some(before_listening);
-    let mut watch_signals = || before_listening.take().map_or(Ok(()), |it| it(sender.clone()));
+    let mut before_bind = Some(before_bind);
+    let mut watch_signals = || before_bind.take().map_or(Ok(()), |it| it(sender.clone()));
     let waited = await_takeover(&config, remote.as_ref(), rules, &messages, &mut watch_signals);
     let Some(reserved_ports) = waited? else { return Ok(()) };
     // This counts the thread's CPUs, so it comes before those are narrowed.
