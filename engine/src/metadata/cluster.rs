@@ -30,9 +30,6 @@ const FEATURES: [(&str, RangeInclusive<i16>); 3] = [
 /// Most partitions in one DescribeTopicPartitions response, as in a Kafka broker.
 pub(crate) const PAGE_PARTITIONS: i32 = 2000;
 
-/// All operations on a group, one bit each.
-pub const GROUP_OPERATIONS: i32 = 0b1101_0100_1000;
-
 pub fn operations(is_asked: bool, all: i32) -> i32 {
     if is_asked { all } else { i32::MIN }
 }
@@ -105,7 +102,7 @@ impl Cluster {
             Request::Metadata(request)
                 if !self.to_create(catalogue, request).any(|name| rights.may_auto_create(name)) =>
             {
-                self.metadata_for(rights, catalogue, request, version).into()
+                self.metadata(rights, catalogue, request, version).into()
             }
             Request::DescribeCluster(request) => self.describe(request, rights).into(),
             Request::DescribeTopicPartitions(request) => {
@@ -177,17 +174,7 @@ impl Cluster {
         names.filter(|name| catalogue.topic(name).is_none() && check_topic(name).is_ok())
     }
 
-    /// The response for a client that has all rights.
     pub fn metadata(
-        &self,
-        catalogue: &Catalogue,
-        request: &MetadataRequest,
-        version: i16,
-    ) -> MetadataResponse {
-        self.metadata_for(&Rights::All, catalogue, request, version)
-    }
-
-    pub fn metadata_for(
         &self,
         rights: &Rights,
         catalogue: &Catalogue,

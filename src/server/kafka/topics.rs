@@ -99,7 +99,7 @@ impl TopicJobs {
             Outcome::Deleted(response) => response.into(),
             Outcome::Metadata(cluster, request, rights) => {
                 let version = job.caller.head.version;
-                cluster.metadata_for(&rights, topics.catalogue(), &request, version).into()
+                cluster.metadata(&rights, topics.catalogue(), &request, version).into()
             }
         };
         // The client's next request may go to any shard, which must know the new catalogue.
