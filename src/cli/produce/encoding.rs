@@ -42,7 +42,8 @@ enum InputState {
     Starting(Encoding),
     Bytes,
     Text(Decoder),
-    Malformed(&'static encoding_rs::Encoding),
+    /// The rest of the input is refused, for this reason.
+    Refused(String),
     Ended,
 }
 
@@ -93,14 +94,19 @@ impl<R: Read> Transcoder<R> {
             match decoder.decode_to_string_without_replacement(&bytes, &mut text, len == 0).0 {
                 DecoderResult::InputEmpty if len == 0 => self.state = InputState::Ended,
                 DecoderResult::InputEmpty => {}
-                _ => self.state = InputState::Malformed(decoder.encoding()),
+                _ => {
+                    let why = format!("the input is not valid {}", decoder.encoding().name());
+                    self.state = InputState::Refused(why);
+                }
             }
             // The mark of UTF-32 begins like that of UTF-16, and the records would be changed.
             if self.refuses_nul
                 && let Some(at) = text.find('\0')
             {
                 text.truncate(at);
-                self.state = InputState::Malformed(UTF_16LE);
+                let why =
+                    "the input has a NUL, so it may be UTF-32 (else give --encoding utf-16le)";
+                self.state = InputState::Refused(why.into());
             }
             bytes = text.into_bytes();
         }
@@ -135,11 +141,8 @@ impl<R: Read> Read for Transcoder<R> {
                 InputState::Starting(_) | InputState::Text(_) => self.fill()?,
                 InputState::Bytes => return self.from.read(into),
                 InputState::Ended => return Ok(0),
-                InputState::Malformed(encoding) => {
-                    let why = format!(
-                        "the input is not valid {}; --encoding bytes sends it unchanged",
-                        encoding.name()
-                    );
+                InputState::Refused(ref why) => {
+                    let why = format!("{why}; --encoding bytes sends it unchanged");
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                 }
             }
