@@ -232,15 +232,15 @@ proptest! {
             AlterResponse { configs: configs.clone(), notices: notices.clone() },
             AlterResponse
         );
-        let partitions = infos.iter().map(|(place, gauges, sizes, state)| PartitionInfo {
+        let partitions = infos.iter().map(|(place, offsets, sizes, state)| PartitionInfo {
             index: place.0,
             handle: place.1,
             shard: place.2,
-            start: gauges[0],
-            high_watermark: gauges[1],
-            staged: gauges[2],
-            written: gauges[3],
-            durable: gauges[4],
+            start: offsets[0],
+            high_watermark: offsets[1],
+            staged: offsets[2],
+            written: offsets[3],
+            durable: offsets[4],
             leader_epoch: sizes.0,
             bytes: sizes.1,
             segments: sizes.2,

@@ -32,18 +32,18 @@ fn grow(served: &Served, count: i32) {
 }
 
 /// A command that is killed when the test ends.
-struct RunningServer(Child);
+struct RunningCommand(Child);
 
-impl RunningServer {
-    fn start(served: &Served, words: &str, output: &str) -> RunningServer {
+impl RunningCommand {
+    fn start(served: &Served, words: &str, output: &str) -> RunningCommand {
         let mut command = ringlog(&words.split(' ').collect::<Vec<_>>());
         command.env("RINGLOG_SERVER", &served.server.addresses[0]).stdin(Stdio::piped());
         command.stdout(File::create(served.dir.path().join(output)).unwrap());
-        RunningServer(command.stderr(Stdio::null()).spawn().unwrap())
+        RunningCommand(command.stderr(Stdio::null()).spawn().unwrap())
     }
 }
 
-impl Drop for RunningServer {
+impl Drop for RunningCommand {
     fn drop(&mut self) {
         let _ = self.0.kill(); // it may have ended already
         let _ = self.0.wait();
@@ -107,10 +107,10 @@ fn commands_use_added_partitions() {
     let read = |name: &str| fs::read_to_string(served.dir.path().join(name)).unwrap();
     client.producer("g").open().unwrap().send("skipped").unwrap();
     let _followers = [
-        RunningServer::start(&served, "consume g --follow --offset 1", "alone"),
-        RunningServer::start(&served, "consume g --follow --offset 1 --group x", "member"),
+        RunningCommand::start(&served, "consume g --follow --offset 1", "alone"),
+        RunningCommand::start(&served, "consume g --follow --offset 1 --group x", "member"),
     ];
-    let mut producer = RunningServer::start(&served, "produce g --key-separator :", "summary");
+    let mut producer = RunningCommand::start(&served, "produce g --key-separator :", "summary");
     let (mut input, mut lines) = (producer.0.stdin.take().unwrap(), 0);
     let mut write_line = || {
         writeln!(input, "kitchen:{lines}").unwrap();

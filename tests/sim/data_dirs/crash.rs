@@ -48,7 +48,7 @@ struct History {
     /// The topic of the request in flight, and its state if the request took effect.
     under_way: Option<(&'static str, Option<Known>)>,
     /// High watermarks that a checkpoint may show.
-    gauges: Vec<i64>,
+    high_watermarks: Vec<i64>,
 }
 
 impl History {
@@ -87,14 +87,14 @@ impl History {
     }
 
     fn checkpoint(&mut self, server: &mut Server) -> Result<(), Stopped> {
-        let next = self.gauges.last().copied().unwrap_or(0) + 1;
-        self.gauges.push(next);
+        let next = self.high_watermarks.last().copied().unwrap_or(0) + 1;
+        self.high_watermarks.push(next);
         server.mark(next);
         server.control.checkpoint();
         if server.world.stopped() {
             return Err(Stopped);
         }
-        self.gauges = vec![next];
+        self.high_watermarks = vec![next];
         Ok(())
     }
 }
@@ -164,7 +164,7 @@ fn recover_and_check(world: &World, history: &History, what: &str) -> Server {
         let path = format!("{dir}/{}", Checkpoint::Replication.file_name());
         let rows = parse_offsets(&world.read_file(path).unwrap_or_default()).expect("whole");
         for row in rows {
-            let known = row.offset == 0 || history.gauges.contains(&row.offset);
+            let known = row.offset == 0 || history.high_watermarks.contains(&row.offset);
             assert!(known, "{what}: {row:?} is of no checkpoint that may be there");
         }
     }
