@@ -35,6 +35,8 @@ pub struct LogConfig {
     pub deletes: bool,
     /// The retention time. Negative means unlimited.
     pub retention_ms: i64,
+    /// Nobody has set `retention.ms`, neither on the topic nor as the server's default.
+    pub is_retention_built_in: bool,
     /// The size to which retention trims the log. Negative means unlimited.
     pub retention_bytes: i64,
     pub tiering: TieringConfig,
@@ -82,6 +84,7 @@ impl Default for LogConfig {
             compacted: false,
             deletes: true,
             retention_ms: 7 * 24 * 3600 * 1000,
+            is_retention_built_in: true,
             retention_bytes: -1,
             tiering: TieringConfig::default(),
             file_delete_delay_ms: 60_000,

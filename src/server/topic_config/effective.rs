@@ -138,6 +138,7 @@ impl Values {
             compacted: self.cleans_by("compact"),
             deletes: self.cleans_by("delete"),
             retention_ms: self.int("retention.ms"),
+            is_retention_built_in: self.source("retention.ms") == ConfigSource::Default,
             retention_bytes: self.int("retention.bytes"),
             tiering: TieringConfig {
                 has_store: base.tiering.has_store,
