@@ -49,7 +49,7 @@ if [ "${LOGIN:-0}" = 1 ]; then
   mkdir "$work/users"
   "$ringlog" user add admin --admin --data-dir "$work/users" >"$work/admin"
   "$ringlog" user add writer --data-dir "$work/users" >"$work/writer"
-  "$ringlog" acl grant writer write --topic co --data-dir "$work/users" >/dev/null
+  "$ringlog" acl grant writer write --topic cost --data-dir "$work/users" >/dev/null
   admin=(--user admin --password-file "$work/admin")
   writer=(--user writer --password-file "$work/writer")
   flags+=(--login required)

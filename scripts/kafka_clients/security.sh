@@ -24,7 +24,7 @@ start_suite() {
   (cd "$work" && make_certificates)
   local server tls=(--tls-cert "$work/server.pem" --tls-key "$work/server.key" --login required)
   for server in "$work"/server-{certificates,passwords}; do
-    grant "$server" alice admin --topic ok- --topic no-group- --group ok-
+    grant "$server" alice admin --topic 'ok-*' --topic 'no-group-*' --group 'ok-*'
   done
   add_user "$server" alice
   add_user "$server" admin --admin
@@ -118,7 +118,7 @@ test_acl_and_config_tools() {
 
   admin_tool AclCommand --add "${rules[@]}"
   kcat_driver <<<"$bob" | expect 1 '^tools ok$'
-  admin acl grant bob read --topic audit-
+  admin acl grant bob read --topic 'audit-*'
   admin_tool AclCommand --list --principal User:bob |
     expect 1 'TOPIC, name=tools, patternType=LITERAL' 1 'GROUP, name=tools, patternType=LITERAL' \
       1 'TOPIC, name=audit-, patternType=PREFIXED' 7 'principal=User:bob, host=\*.*=ALLOW'

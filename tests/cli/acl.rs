@@ -1,6 +1,30 @@
-//! `ringlog acl` with names that look like lists.
+//! `ringlog acl` with names, prefixes, and names that look like lists.
 
 use super::run;
+
+#[test]
+fn a_grant_covers_only_what_it_names_and_a_revocation_leaves_no_prefix_of_that_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let acl = |line: &str| {
+        let words = ["acl"].into_iter().chain(line.split(' '));
+        run(&words.chain(["--data-dir", dir.path().to_str().unwrap()]).collect::<Vec<_>>()).1
+    };
+    for flag in ["--topic", "--group", "--transactional-id"] {
+        let after = |verb: &str, name: &str| {
+            acl(&format!("{verb} alice admin {flag} {name}"));
+            let listed = acl("list");
+            let rule = |line: &str| Vec::from_iter(line.split_whitespace())[4..6].join(" ");
+            Vec::from_iter(listed.lines().skip(1).map(rule)).join(", ")
+        };
+        assert_eq!(after("grant", "a"), "Literal a");
+        assert_eq!(after("grant", "a*"), "Literal a, Prefixed a");
+        assert_eq!(after("revoke", "a*"), "Literal a");
+        after("grant", "a*");
+        assert_eq!(after("revoke", "a --exact"), "Prefixed a");
+        assert_eq!(after("revoke", "a"), "");
+    }
+    assert!(acl("grant alice read --group a* --exact").contains("Literal  a*"));
+}
 
 #[test]
 fn a_grant_stores_no_topic_name_that_no_topic_can_have() {

@@ -15,10 +15,10 @@ use crate::format::name::is_topic_byte;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  ringlog acl grant alice write --topic orders-
-  ringlog acl grant bob read --topic orders- --group billing
+  ringlog acl grant alice write --topic orders
+  ringlog acl grant bob read --topic 'orders-*' --group billing
   ringlog acl grant prometheus read --cluster
-  ringlog acl revoke alice write --topic orders-
+  ringlog acl revoke alice write --topic orders
   ringlog acl list
 
 What no ACL allows is refused. A level is shorthand for Kafka's operations, and
@@ -33,7 +33,8 @@ pub struct AclArgs {
 enum AclAction {
     /// Give a user a level of access.
     Grant(GrantArgs),
-    /// Take back what the same arguments have granted.
+    /// Take back what the same arguments have granted. A name also takes back a grant for that
+    /// prefix.
     Revoke(GrantArgs),
     /// List the ACLs.
     List {
@@ -55,15 +56,15 @@ struct GrantArgs {
     name: String,
     /// The level of access.
     level: AccessLevel,
-    /// The topics whose names begin with this, or '*' for all. Repeat the flag or separate
-    /// with commas for more.
-    #[arg(long, value_name = "PREFIX", group = "resources")]
+    /// A topic, 'PREFIX*' for those whose names begin like that, or '*' for all. Repeat the flag
+    /// or separate with commas for more.
+    #[arg(long, value_name = "NAME", group = "resources")]
     topic: Vec<String>,
     /// The same for consumer groups, whose names may have commas: repeat the flag for more.
-    #[arg(long, value_name = "PREFIX", group = "resources")]
+    #[arg(long, value_name = "NAME", group = "resources")]
     group: Vec<String>,
     /// The same for transactional ids.
-    #[arg(long, value_name = "PREFIX", group = "resources")]
+    #[arg(long, value_name = "NAME", group = "resources")]
     transactional_id: Vec<String>,
     /// The server itself: its metrics, settings, users and ACLs.
     #[arg(long, group = "resources")]
@@ -71,7 +72,7 @@ struct GrantArgs {
     /// Every resource to which the level applies.
     #[arg(long, group = "resources")]
     all: bool,
-    /// Take the names as whole names, not as prefixes.
+    /// Take only whole names: a star at the end is a part of the name.
     #[arg(long)]
     exact: bool,
     #[command(flatten)]
@@ -82,7 +83,7 @@ pub fn run(args: &AclArgs) -> Result<(), Failure> {
     match &args.action {
         AclAction::Grant(args) => {
             let topics = args.topics();
-            topics.iter().try_for_each(|name| check_topic_pattern(name))?;
+            topics.iter().try_for_each(|name| check_topic_pattern(args.pattern_of(name).0))?;
             let creations = args.creations(&topics)?;
             args.note_commas();
             create(&mut args.target.create()?, creations.clone())?;
@@ -93,7 +94,8 @@ pub fn run(args: &AclArgs) -> Result<(), Failure> {
             let lists = args.topic.iter().filter(|list| list.contains(',')).cloned();
             let topics = args.topics().into_iter().filter(|name| !name.is_empty());
             let topics: Vec<String> = topics.chain(lists).collect();
-            let filters = args.creations(&topics)?.into_iter().map(exactly).collect();
+            let filters = args.creations(&topics)?.into_iter().map(|acl| args.filter(acl));
+            let filters = filters.collect();
             match &delete(&mut args.target.open()?, filters)?[..] {
                 [] => Err(Failure("no such ACL exists. `ringlog acl list` shows all".into())),
                 deleted => {
@@ -137,6 +139,29 @@ impl GrantArgs {
         self.topic.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect()
     }
 
+    /// Splits the star off a prefix.
+    fn pattern_of<'a>(&self, name: &'a str) -> (&'a str, PatternType) {
+        match name.strip_suffix('*').filter(|prefix| !prefix.is_empty() && !self.exact) {
+            Some(prefix) => (prefix, PatternType::Prefixed),
+            None => (name, PatternType::Literal),
+        }
+    }
+
+    /// The filter that revokes a grant. Earlier versions have stored a name as a prefix, and that
+    /// rule must not outlast the same arguments.
+    fn filter(&self, acl: AclCreation) -> DeleteAclsFilter {
+        let is_name = acl.resource_pattern_type == PatternType::Literal as i8 && !self.exact;
+        DeleteAclsFilter {
+            resource_type_filter: acl.resource_type,
+            resource_name_filter: Some(acl.resource_name),
+            pattern_type_filter: if is_name { ANY_CODE } else { acl.resource_pattern_type },
+            principal_filter: Some(acl.principal),
+            host_filter: Some(acl.host),
+            operation: acl.operation,
+            permission_type: acl.permission_type,
+        }
+    }
+
     fn note_commas(&self) {
         let names = self.group.iter().chain(&self.transactional_id).chain([&self.name]);
         for name in names.filter(|name| name.contains(',')) {
@@ -159,14 +184,11 @@ impl GrantArgs {
                         "write does not apply to {flag}: use read or admin"
                     )));
                 }
-                if name.is_empty() || (name != WILDCARD && name.ends_with('*') && !self.exact) {
-                    return Err(Failure(format!(
-                        "{flag} {name:?}: give a prefix without a star, or '*' alone for all"
-                    )));
+                if name.is_empty() {
+                    return Err(Failure(format!("{flag} is empty: give a name, or '*' for all")));
                 }
-                let is_literal = self.exact || name == WILDCARD || kind == ResourceType::Cluster;
-                let pattern = if is_literal { PatternType::Literal } else { PatternType::Prefixed };
-                resources.push(ResourcePattern { kind, name: name.clone(), pattern });
+                let (name, pattern) = self.pattern_of(name);
+                resources.push(ResourcePattern { kind, name: name.to_owned(), pattern });
             }
         }
         Ok(creations(&self.name, self.level, resources))
@@ -179,8 +201,8 @@ fn check_topic_pattern(name: &str) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure(format!(
-        "--topic {name:?} can match no topic: give a prefix without a star, of letters, digits, \
-         '.', '_' and '-', or '*' alone for all"
+        "--topic {name:?} can match no topic: give a name of letters, digits, '.', '_' and '-', \
+         with a star at its end for a prefix, or '*' alone for all"
     )))
 }
 
@@ -225,19 +247,6 @@ fn any(user: Option<&str>) -> DeleteAclsFilter {
         operation: ANY_CODE,
         permission_type: ANY_CODE,
         ..Default::default()
-    }
-}
-
-/// The filter that matches one ACL.
-fn exactly(acl: AclCreation) -> DeleteAclsFilter {
-    DeleteAclsFilter {
-        resource_type_filter: acl.resource_type,
-        resource_name_filter: Some(acl.resource_name),
-        pattern_type_filter: acl.resource_pattern_type,
-        principal_filter: Some(acl.principal),
-        host_filter: Some(acl.host),
-        operation: acl.operation,
-        permission_type: acl.permission_type,
     }
 }
 

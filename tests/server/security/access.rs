@@ -271,7 +271,7 @@ fn the_commands_manage_users_and_levels_and_the_file_keeps_no_password() {
     let listed = online(&server, "user list").unwrap();
     assert!(listed.ends_with("alice  SCRAM-SHA-256, SCRAM-SHA-512\n"), "{listed}");
 
-    online(&server, "acl grant alice read --topic orders- --group billing").unwrap();
+    online(&server, "acl grant alice read --topic orders-* --group billing").unwrap();
     online(&server, "acl grant alice write --topic log --exact").unwrap();
     online(&server, "acl revoke alice read --group billing").unwrap();
     let listed = online(&server, "acl list alice").unwrap();
@@ -286,7 +286,7 @@ fn the_commands_manage_users_and_levels_and_the_file_keeps_no_password() {
     for (mistake, advice) in [
         ("acl revoke alice read --topic other", "no such ACL"),
         ("acl grant alice write --group billing", "does not apply to --group"),
-        ("acl grant alice read --topic orders-*", "without a star"),
+        ("acl grant alice read --topic *-orders", "can match no topic"),
         ("user remove bob", "no user \"bob\""),
         ("user password alice --password-stdin", "one line of 1 to"),
         (&format!("user list --data-dir {}", server.path("data").display()), "running server"),

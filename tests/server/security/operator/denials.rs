@@ -13,7 +13,7 @@ fn with_least_rights() -> Site {
         "user add writer --password-stdin",
         "user add stranger --password-stdin",
         "acl grant reader read --topic t --group g",
-        "acl grant writer write --topic t --topic __",
+        "acl grant writer write --topic t* --topic __*",
     ]);
     site.serve("--login required");
     site.ok("topic create t --user root");
