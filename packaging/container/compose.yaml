@@ -1,6 +1,5 @@
 # One server for Kafka clients in other containers (ringlog:9092) and on the host (127.0.0.1:29092).
-# Build the image first, with build.sh beside this file. The server has no logins, so the ports are
-# published on 127.0.0.1 only.
+# Build the image first, with build.sh beside this file.
 name: ringlog
 
 services:
@@ -9,6 +8,9 @@ services:
     # The image is built locally, and must not be taken from a registry.
     pull_policy: never
     environment:
+      # Every client has all rights, so the ports below are published on 127.0.0.1 only. Remove this
+      # line when you add users.
+      RINGLOG_LOGIN: "off"
       # Each shard has a port of its own on every listener, so the ranges below follow this number.
       RINGLOG_SHARDS: "2"
       RINGLOG_KAFKA: "0.0.0.0:9092,0.0.0.0:29092"

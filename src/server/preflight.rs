@@ -27,10 +27,11 @@ use crate::tools::verify;
 /// Reads the TLS files, the users and the ACLs. Returns the warnings that a start would log, or the
 /// error that would stop it.
 pub(crate) fn check_security(config: &ServerConfig) -> Result<Vec<String>, String> {
-    let mut warnings = config.exposures();
+    let login = access::choose_login(config).map_err(|error| error.to_string())?;
+    let mut warnings = config.exposures(login);
     warnings.extend(Certificates::check(config)?);
     let dirs: Vec<&Path> = config.data_dirs.iter().map(AsRef::as_ref).collect();
-    let opened = access::open_for_start(config.security.login(), &dirs);
+    let opened = access::open_for_start(login, &dirs);
     warnings.extend(opened.map_err(|error| error.to_string())?.warnings);
     Ok(warnings)
 }

@@ -11,6 +11,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use super::access::choose_login;
 use super::cleaner::Cleaner;
 use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
@@ -140,8 +141,13 @@ fn launch(
 ) -> Result<Option<RunningServer>, RunError> {
     let cores = affinity::allowed_cores().map_err(|e| RunError::Failed(e.to_string()))?;
     let config = ServerConfig::fitted(flags, &cores)?;
+    // A refusal must come before the directories are touched. A damaged file may have a copy.
+    let exposures = match choose_login(&config) {
+        Err(refusal @ RunError::Config(_)) => return Err(refusal),
+        chosen => chosen.map(|login| config.exposures(login)).unwrap_or_default(),
+    };
     for warning in
-        config.path_warnings().into_iter().chain(config.contradictions()).chain(config.exposures())
+        config.path_warnings().into_iter().chain(config.contradictions()).chain(exposures)
     {
         tracing::warn!("{warning}");
     }
@@ -246,6 +252,7 @@ fn serve(
     let mut io = control_engine()?;
     let mut blocking = BlockingFs::new(&mut io, Pool::new(64 << 20));
     let (data_dirs, topics) = DataDirs::open_locked(&mut blocking, &config)?;
+    config.security.set_auto_login(choose_login(&config)?);
     let dirs = probe(&data_dirs);
     log_guarantee(&config, &dirs);
     let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();

@@ -98,7 +98,10 @@ impl AccessAdmin {
 fn check(code: Code, message: Option<&str>) -> Result<(), Failure> {
     let advice = match code {
         Code::NONE => return Ok(()),
-        Code::SECURITY_DISABLED => "\nStop it, and repeat this command with --data-dir.",
+        Code::SECURITY_DISABLED => {
+            "\nStop it, and repeat this command with --data-dir. Its next start then requires \
+             logins, unless it has --login off or optional."
+        }
         Code::CLUSTER_AUTHORIZATION_FAILED => {
             "\nOr log in as another user with --user, or stop the server and use --data-dir."
         }

@@ -12,7 +12,6 @@ use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::cli::output::{eprint_line, print_line};
 use crate::cli::{Failure, interrupt};
 use crate::io::process::owner::switch_to_owner;
-use crate::server::access::ACCESS_FILE_NAME;
 use crate::server::config::remote::StoreArgs;
 use crate::server::remote::restore::{RestoreOptions, RestoreReport, restore};
 
@@ -56,16 +55,6 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
     }
-    eprint_line(&match report.has_access {
-        true => {
-            "ringlog: the users and ACLs are restored: start with the old server's --login".into()
-        }
-        false => format!(
-            "ringlog: the bucket holds no users or ACLs. If the old server had logins, copy its \
-             {ACCESS_FILE_NAME} from a backup into {}, and start this one with the same --login",
-            data_dir.display()
-        ),
-    });
     if report.outside_cut > 0 {
         eprint_line(&format!(
             "ringlog: partitions whose copies end at another moment than the rest: {}",

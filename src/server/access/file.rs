@@ -4,7 +4,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -12,8 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AccessData, AclBinding, Operation, PatternType, Permission, ResourcePattern};
-use crate::access::{AccessRules, ResourceType, ScramHash, ScramVerifier, check_user_name};
-use crate::format::checksum::crc32c;
+use crate::access::{ResourceType, ScramHash, ScramVerifier, check_user_name};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::Pool;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
@@ -26,6 +25,21 @@ pub(in crate::server) const FILE_BYTES_MAX: usize = 16 << 20;
 const VERSION: u32 = 1;
 const HEADER: &str =
     "# Users and ACLs. Keep this file secret. Change it with `ringlog user` and `ringlog acl`.\n";
+/// This is a comment, because earlier versions refuse unknown keys.
+const LOGIN_LINE: &str = "#login: this file turns logins on, unless --login says otherwise.";
+
+pub(super) struct StoredAccess {
+    pub data: AccessData,
+    /// False for the file of a version that ignored it without `--login`, until a server has run
+    /// with logins on it.
+    pub turns_logins_on: bool,
+}
+
+impl StoredAccess {
+    pub fn is_empty(&self) -> bool {
+        self.data.users.is_empty() && self.data.acls.is_empty()
+    }
+}
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -63,15 +77,12 @@ struct StoredAcl {
 }
 
 /// Returns `None` if there is no file. A damaged one is an error, because a lost `Deny` grants.
-pub(super) fn load(dir: &Path) -> Result<Option<AccessData>, ControlError> {
+pub(super) fn load(dir: &Path) -> Result<Option<StoredAccess>, ControlError> {
     let path = dir.join(ACCESS_FILE_NAME);
     let file = match File::open(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         opened => opened.map_err(|error| path_error(&path, error))?,
     };
-    if file.metadata().is_ok_and(|found| found.mode() & 0o007 != 0) {
-        tracing::warn!("{} is open to all users of this machine: chmod 600 it", path.display());
-    }
     let mut bytes = Vec::new();
     let read = file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
     let parsed = read.map_err(|error| error.to_string()).and_then(|_| parse(&bytes));
@@ -86,16 +97,19 @@ pub(crate) fn check_file(bytes: &[u8]) -> Result<(), String> {
     parse(bytes).map(drop)
 }
 
-/// Returns `None` if the contents are invalid.
-pub(in crate::server) fn rules_of_file(bytes: &[u8]) -> Option<AccessRules> {
-    // Cached logins are valid for one generation, and those of a running server count from zero.
-    parse(bytes).ok().map(|data| AccessRules::new(data, u64::MAX - u64::from(crc32c(bytes))))
+/// The contents of a file under which nobody has any rights.
+pub(in crate::server) fn closed_file() -> String {
+    render(&AccessData::default(), true)
 }
 
 /// Replaces the file in the first of `dirs` atomically and durably, and then its copies.
-pub(super) fn save(dirs: &[PathBuf], data: &AccessData) -> Result<(), ControlError> {
+pub(super) fn save(
+    dirs: &[PathBuf],
+    data: &AccessData,
+    turns_logins_on: bool,
+) -> Result<(), ControlError> {
     let dir = &dirs[0];
-    let (path, text) = (dir.join(ACCESS_FILE_NAME), render(data));
+    let (path, text) = (dir.join(ACCESS_FILE_NAME), render(data, turns_logins_on));
     if text.len() > FILE_BYTES_MAX {
         let why = format!("it would exceed {FILE_BYTES_MAX} bytes: use prefixes in ACLs");
         return Err(path_error(&path, why));
@@ -124,7 +138,7 @@ pub(in crate::server) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<
     file.sync_all()
 }
 
-fn render(data: &AccessData) -> String {
+fn render(data: &AccessData, turns_logins_on: bool) -> String {
     let credentials = data.users.iter().flat_map(|(user, verifiers)| {
         verifiers.values().map(|verifier| StoredCredential {
             user: user.clone(),
@@ -146,10 +160,15 @@ fn render(data: &AccessData) -> String {
         credentials: credentials.collect(),
         acls: acls.collect(),
     };
-    HEADER.to_owned() + &toml::to_string(&file).expect("strings and numbers always render")
+    let body = toml::to_string(&file).expect("strings and numbers always render");
+    if turns_logins_on {
+        format!("{HEADER}{LOGIN_LINE}\n{body}")
+    } else {
+        format!("{HEADER}{body}")
+    }
 }
 
-fn parse(bytes: &[u8]) -> Result<AccessData, String> {
+pub(super) fn parse(bytes: &[u8]) -> Result<StoredAccess, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(format!("it has more than {FILE_BYTES_MAX} bytes"));
     }
@@ -179,7 +198,7 @@ fn parse(bytes: &[u8]) -> Result<AccessData, String> {
         binding.check().map_err(|why| format!("acl {number}: {why}"))?;
         data.acls.insert(binding);
     }
-    Ok(data)
+    Ok(StoredAccess { data, turns_logins_on: text.lines().any(|line| line == LOGIN_LINE) })
 }
 
 fn verifier(stored: &StoredCredential) -> Result<ScramVerifier, String> {

@@ -1,11 +1,14 @@
 //! Keeps the users and ACLs, and serves the requests that manage them.
 //!
-//! `file` is `ringlog-access.toml`. `acls` and `users` apply Kafka's requests to a copy of its
-//! contents. A change is durable before any thread sees it, and all shards have it in their
+//! `file` is `ringlog-access.toml`, and `login` decides whether a start uses it. `acls` and `users`
+//! apply Kafka's requests to a copy of its contents.
+//!
+//! A change is durable before any thread sees it, and all shards have it in their
 //! mailboxes before its response. The shards have already checked the caller's rights.
 
 mod acls;
 mod file;
+mod login;
 mod users;
 
 use std::path::{Path, PathBuf};
@@ -13,6 +16,7 @@ use std::sync::Arc;
 
 use ringlog_kafka::{Code, Request, Response};
 
+use super::config::security::SecurityConfig;
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
 use crate::access::{AccessData, AccessRules, AclBinding, Principal, SharedRules};
@@ -24,7 +28,8 @@ use crate::server::topic_file::{self, Directory, TopicFile, absolute};
 use crate::shard::guard::access::access_failure;
 
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
-pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, rules_of_file, write_private};
+pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, closed_file, write_private};
+pub(super) use login::{choose_login, rules_for_standby};
 
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
@@ -32,15 +37,19 @@ pub(crate) struct AccessStore {
     /// The directory of the file, and then the others that get a copy.
     dirs: Vec<PathBuf>,
     rules: Arc<AccessRules>,
+    /// Whether the file turns logins on, as a new one does. `None` without a file.
+    turns_logins_on: Option<bool>,
 }
 
 impl AccessStore {
     /// A directory without the file has no users, and allows nothing.
     pub(crate) fn open(dir: &Path) -> Result<AccessStore, ControlError> {
-        let data = file::load(dir)?.unwrap_or_default();
+        let stored = file::load(dir)?.filter(|it| it.turns_logins_on || !it.is_empty());
+        let (data, turns_logins_on) = stored.map(|it| (it.data, it.turns_logins_on)).unzip();
         Ok(AccessStore {
+            turns_logins_on,
             dirs: [dir.to_path_buf()].into_iter().chain(dirs_with_copies(dir)).collect(),
-            rules: Arc::new(AccessRules::new(data, 1)),
+            rules: Arc::new(AccessRules::new(data.unwrap_or_default(), 1)),
         })
     }
 
@@ -72,17 +81,31 @@ impl AccessStore {
     ) -> Result<Response, ControlError> {
         let mut data = self.rules.data().clone();
         let response = edit(&mut data);
-        file::save(&self.dirs, &data)?;
-        if data != *self.rules.data() {
+        let is_changed = data != *self.rules.data();
+        // An empty file would lock everybody out of a server without logins.
+        if is_changed || self.turns_logins_on.is_some() {
+            file::save(&self.dirs, &data, *self.turns_logins_on.get_or_insert(true))?;
+        }
+        if is_changed {
             self.rules = Arc::new(AccessRules::new(data, self.rules.generation() + 1));
         }
         Ok(response.into())
+    }
+
+    /// Lets later starts without `--login` require logins, as this one does.
+    fn remember_logins(&mut self, has_client_ca: bool) {
+        if self.turns_logins_on.map_or(has_client_ca, |is_on| !is_on) {
+            self.turns_logins_on = Some(true);
+            if let Err(error) = file::save(&self.dirs, self.rules.data(), true) {
+                tracing::warn!("{error}; the next start needs --login");
+            }
+        }
     }
 }
 
 /// The users and ACLs with which a server starts.
 pub(super) struct AccessAtStart {
-    /// `None` with `--login off`.
+    /// `None` without logins.
     store: Option<AccessStore>,
     pub warnings: Vec<String>,
 }
@@ -92,20 +115,13 @@ pub(super) fn open_for_start(
     login: LoginMode,
     dirs: &[&Path],
 ) -> Result<AccessAtStart, ControlError> {
-    let paths = dirs.iter().map(|dir| dir.join(ACCESS_FILE_NAME));
-    let mut found = paths.enumerate().filter(|(_, path)| path.exists());
     if login == LoginMode::Off {
-        let ignored = found.next().map(|(_, path)| {
-            format!(
-                "the users and ACLs in {} are ignored, and every client has all rights: add \
-                 --login required",
-                path.display()
-            )
-        });
-        return Ok(AccessAtStart { store: None, warnings: Vec::from_iter(ignored) });
+        return Ok(AccessAtStart { store: None, warnings: Vec::new() });
     }
     let first = dirs[0].display();
-    if let Some((_, path)) = found.find(|(at, _)| *at > 0) {
+    if let Some(path) =
+        dirs[1..].iter().map(|dir| dir.join(ACCESS_FILE_NAME)).find(|it| it.exists())
+    {
         let remedy = if dirs[0].join(ACCESS_FILE_NAME).exists() {
             format!("{first} has such a file too, so keep the right one there")
         } else {
@@ -133,7 +149,7 @@ pub(super) fn open_for_start(
     Ok(AccessAtStart { store: Some(store), warnings })
 }
 
-/// The control thread's part. The default is that of `--login off`.
+/// The control thread's part. The default is that of a server without logins.
 #[derive(Default)]
 pub(super) struct AccessService {
     store: Option<AccessStore>,
@@ -143,18 +159,19 @@ pub(super) struct AccessService {
 impl AccessService {
     /// Reads the file, and sends its rules to all threads.
     pub(super) fn start(
-        login: LoginMode,
+        security: &SecurityConfig,
         dirs: &DataDirs,
         shared: SharedRules,
         shards: &[ShardBox],
     ) -> Result<AccessService, ControlError> {
         let all: Vec<&Path> = dirs.dirs().iter().map(|dir| dir.path.as_path()).collect();
-        let AccessAtStart { mut store, warnings } = open_for_start(login, &all)?;
+        let AccessAtStart { mut store, warnings } = open_for_start(security.login(), &all)?;
         for warning in warnings {
             tracing::warn!("{warning}");
         }
         if let Some(store) = &mut store {
             store.dirs = dirs.online_paths().into_iter().map(PathBuf::from).collect();
+            store.remember_logins(security.has_client_ca());
             publish(&store.rules, &shared, shards);
         }
         Ok(AccessService { store, shared })
@@ -162,7 +179,7 @@ impl AccessService {
 
     pub(super) fn handle(&mut self, call: &Call, user: Option<&Principal>, shards: &[ShardBox]) {
         let Some(store) = &mut self.store else {
-            let why = "the server runs with --login off, so it has no users or ACLs";
+            let why = "the server runs without logins, so it manages no users or ACLs";
             let response = access_failure(&call.request, Code::SECURITY_DISABLED, why.into());
             return call.caller.respond(shards, &response);
         };

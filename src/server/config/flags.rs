@@ -70,6 +70,9 @@ impl AutotuneFlag {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LoginFlag {
+    /// Like required once there are users or ACLs, and with --tls-client-ca. Until then like off,
+    /// but only on loopback
+    Auto,
     /// No logins and no ACLs: every client has all rights
     Off,
     /// ACLs apply; a client that does not log in is User:ANONYMOUS
@@ -157,7 +160,7 @@ flags! {
     /// Require client certificates (mTLS) from a CA in this PEM file. A certificate's common name
     /// counts as a login [default: off]
     tls_client_ca: String, "RINGLOG_TLS_CLIENT_CA" [value_name = "FILE"];
-    /// Logins and ACLs, which `ringlog user` and `ringlog acl` manage [default: off]
+    /// Logins and ACLs, which `ringlog user` and `ringlog acl` manage [default: auto]
     login: LoginFlag, "RINGLOG_LOGIN" [];
     /// Listeners that have no TLS and give every client all rights, separated by commas: native,
     /// kafka, metrics, or the HOST:PORT of one --kafka [default: none]

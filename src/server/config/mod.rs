@@ -162,6 +162,9 @@ pub enum ConfigError {
     Address { name: &'static str, given: String, why: String },
     #[error("--topic-default: {0}")]
     TopicDefault(String),
+    /// The reason why `--login auto` is no choice here, and the ways on.
+    #[error("{0}")]
+    Login(String),
     /// All errors in a settings file, one per line.
     #[error("{0}")]
     File(String),

@@ -62,6 +62,9 @@ pub(crate) struct SecurityConfig {
     #[serde(flatten)]
     pub tls: Option<TlsFiles>,
     login: LoginFlag,
+    /// The meaning of `--login auto`, which a start sets when it has opened the data directories.
+    #[serde(skip)]
+    auto_login: LoginMode,
     #[serde(rename = "unsecured", skip_serializing_if = "String::is_empty")]
     unsecured_names: String,
     #[serde(skip)]
@@ -99,58 +102,52 @@ impl SecurityConfig {
             Service::parse(name, kafka).ok_or_else(|| wrong("unsecured", name.into(), why))
         });
         let (names, services): (Vec<_>, Vec<_>) = unsecured.collect::<Result<_, _>>()?;
-        let login = flags.login.unwrap_or(LoginFlag::Off);
         Ok(SecurityConfig {
             tls,
-            login,
+            login: flags.login.unwrap_or(LoginFlag::Auto),
+            auto_login: LoginMode::Off,
             unsecured_names: names.join(","),
             unsecured: services.concat(),
         })
     }
 
-    /// The value of `--login`, which `--unsecured` overrides for some listeners.
-    pub fn login(&self) -> LoginMode {
+    /// The value of `--login`, or `None` for `auto`.
+    pub fn given_login(&self) -> Option<LoginMode> {
         match self.login {
-            LoginFlag::Off => LoginMode::Off,
-            LoginFlag::Optional => LoginMode::Optional,
-            LoginFlag::Required => LoginMode::Required,
+            LoginFlag::Auto => None,
+            LoginFlag::Off => Some(LoginMode::Off),
+            LoginFlag::Optional => Some(LoginMode::Optional),
+            LoginFlag::Required => Some(LoginMode::Required),
         }
+    }
+
+    pub fn set_auto_login(&mut self, mode: LoginMode) {
+        self.auto_login = mode;
+    }
+
+    /// The mode in force, which `--unsecured` overrides for some listeners.
+    pub fn login(&self) -> LoginMode {
+        self.given_login().unwrap_or(self.auto_login)
+    }
+
+    pub fn has_client_ca(&self) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some())
+    }
+
+    pub fn is_unsecured(&self, service: Service) -> bool {
+        self.unsecured.contains(&service)
     }
 
     /// Returns true with TLS or logins.
     pub fn is_on(&self) -> bool {
-        self.tls.is_some() || self.login != LoginFlag::Off
+        self.tls.is_some() || self.login() != LoginMode::Off
     }
 
     pub fn of(&self, service: Service) -> ListenerSecurity {
-        if self.unsecured.contains(&service) {
+        if self.is_unsecured(service) {
             return ListenerSecurity::default();
         }
         ListenerSecurity { has_tls: self.tls.is_some(), login: self.login() }
-    }
-
-    /// Describes a listener's exposure to the network, and the remedy.
-    fn exposure(&self, service: Service) -> Option<&'static str> {
-        let ListenerSecurity { has_tls, login } = self.of(service);
-        let has_client_ca = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
-        match (has_tls, login) {
-            _ if self.unsecured.contains(&service) => {
-                Some("is in --unsecured: whoever reaches it has all rights")
-            }
-            (false, LoginMode::Off) => Some(
-                "is unprotected: whoever reaches it has all rights. Set --tls-cert, --tls-key and \
-                 --login required",
-            ),
-            (false, _) => Some(
-                "has no TLS: passwords and records cross the network as plain text. Set --tls-cert \
-                 and --tls-key",
-            ),
-            (true, LoginMode::Off) if !has_client_ca => Some(
-                "has no login: whoever reaches it has all rights. Set --login required or \
-                 --tls-client-ca",
-            ),
-            (true, _) => None,
-        }
     }
 }
 
@@ -177,17 +174,33 @@ impl ServerConfig {
         hosts.into_iter().map(str::to_owned).collect()
     }
 
-    /// Returns a warning for each listener that other machines can reach and that lacks protection.
-    pub(crate) fn exposures(&self) -> Vec<String> {
+    /// The listeners that other machines can reach, except for those in `--unsecured`.
+    pub(crate) fn exposed_listeners(&self) -> impl Iterator<Item = (Service, SocketAddr)> {
         let metrics = self.metrics.as_ref().and_then(|at| at.to_socket_addrs().ok()?.next());
         let listeners = self.shard_listeners().chain(metrics.map(|at| (Service::Metrics, at)));
+        listeners.filter(|(service, at)| {
+            !at.ip().to_canonical().is_loopback() && !self.security.is_unsecured(*service)
+        })
+    }
+
+    /// Returns a warning for each such listener that takes passwords without TLS, or that refuses
+    /// its clients because nobody has chosen whether they log in.
+    pub(crate) fn exposures(&self, login: LoginMode) -> Vec<String> {
         let warning = |(service, at): (Service, SocketAddr)| {
-            Some(format!("--{} {at} {}", service.flag(), self.security.exposure(service)?))
+            let why = match (login, &self.security.tls) {
+                (LoginMode::Off, _) if self.security.given_login().is_none() => {
+                    "gives other machines only the health checks, unless the server has users. To \
+                     show them the metrics, add --unsecured metrics"
+                }
+                (LoginMode::Off, _) | (_, Some(_)) => return None,
+                (_, None) => {
+                    "has no TLS: passwords and records cross the network as plain text, and \
+                     ringlog's own clients do not log in there. Set --tls-cert and --tls-key"
+                }
+            };
+            Some(format!("--{} {at} {why}", service.flag()))
         };
-        listeners
-            .filter(|(_, at)| !at.ip().to_canonical().is_loopback())
-            .filter_map(warning)
-            .collect()
+        self.exposed_listeners().filter_map(warning).collect()
     }
 }
 
@@ -202,21 +215,15 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_beyond_loopback_gets_a_warning_until_it_is_protected() {
-        assert_eq!(resolve("").expect("valid").exposures(), [""; 0]);
-        let tls = "tls-cert = 'c'\ntls-key = 'k'\n";
-        for (settings, warning) in [
-            (String::new(), Some("is unprotected")),
-            ("login = 'required'".into(), Some("has no TLS")),
-            (tls.into(), Some("has no login")),
-            (format!("{tls}login = 'required'\nunsecured = 'native'"), Some("--unsecured")),
-            (format!("{tls}login = 'required'\nunsecured = 'kafka'"), None),
-            (format!("{tls}tls-client-ca = 'a'"), None),
+    fn passwords_that_cross_the_network_without_tls_get_a_warning() {
+        for (settings, warnings) in [
+            ("", 0),
+            ("listen = '0.0.0.0:1'", 1),
+            ("listen = '0.0.0.0:1'\nunsecured = 'native'", 0),
+            ("listen = '0.0.0.0:1'\ntls-cert = 'c'\ntls-key = 'k'", 0),
         ] {
-            let config = resolve(&format!("listen = '0.0.0.0:1'\n{settings}")).expect("valid");
-            let found = config.exposures();
-            assert_eq!(found.len(), warning.iter().len(), "{settings}");
-            assert!(warning.is_none_or(|part| found[0].contains(part)), "{found:?}");
+            let found = resolve(settings).expect("valid").exposures(LoginMode::Required);
+            assert_eq!(found.len(), warnings, "{settings}");
         }
     }
 

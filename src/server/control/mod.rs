@@ -139,7 +139,7 @@ impl<I: Io> Control<I> {
     pub(super) fn load_access(&mut self, shared: SharedRules) -> Result<(), ControlError> {
         let Context { config, dirs, shards, published, .. } = &self.cx;
         published.set_rules(shared.clone());
-        self.access = AccessService::start(config.security.login(), dirs, shared, shards)?;
+        self.access = AccessService::start(&config.security, dirs, shared, shards)?;
         Ok(())
     }
 

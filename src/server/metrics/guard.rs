@@ -11,9 +11,7 @@ use super::http::{BasicLogin, Rejection};
 use crate::access::sasl::Passwords;
 use crate::access::{Operation, Principal, Resource, SharedRules};
 use crate::io::process::affinity;
-use crate::messages::login::{
-    CertificateName, ListenerSecurity, LoginMode, certificate_name, explain_handshake,
-};
+use crate::messages::login::{CertificateName, LoginMode, certificate_name, explain_handshake};
 use crate::server::config::security::{SecurityConfig, Service};
 use crate::server::login::Certificates;
 use crate::throttle::log_seldom;
@@ -45,7 +43,9 @@ impl Scraper {
 }
 
 pub(crate) struct PageGuard {
-    listener: ListenerSecurity,
+    has_tls: bool,
+    /// `None` for `--login auto`, under which the page needs a login once the server has rules.
+    login: Option<LoginMode>,
     /// The handshake admits clients without a certificate, for the health checks.
     needs_certificate: bool,
     certificates: Option<Certificates>,
@@ -60,19 +60,20 @@ impl PageGuard {
         certificates: Option<Certificates>,
         rules: SharedRules,
     ) -> PageGuard {
-        let listener = config.of(Service::Metrics);
-        let has_client_ca = config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
-        let needs_certificate = listener.has_tls && has_client_ca;
-        PageGuard { listener, needs_certificate, certificates, rules, passwords: Arc::default() }
+        let has_tls = config.of(Service::Metrics).has_tls;
+        let is_open = config.is_unsecured(Service::Metrics);
+        let login = if is_open { Some(LoginMode::Off) } else { config.given_login() };
+        let (needs_certificate, passwords) = (has_tls && config.has_client_ca(), Arc::default());
+        PageGuard { has_tls, login, needs_certificate, certificates, rules, passwords }
     }
 
     pub(super) fn scheme(&self) -> &'static str {
-        if self.listener.has_tls { "https" } else { "http" }
+        if self.has_tls { "https" } else { "http" }
     }
 
     /// Returns `None` if the page is served without TLS.
     pub(super) fn acceptor(&self) -> Option<TlsAcceptor> {
-        let certificates = self.certificates.as_ref().filter(|_| self.listener.has_tls)?;
+        let certificates = self.certificates.as_ref().filter(|_| self.has_tls)?;
         Some(certificates.for_metrics().into())
     }
 
@@ -89,12 +90,18 @@ impl PageGuard {
         if self.needs_certificate && scraper.certificate_name.is_none() {
             return Err(Rejection::Forbidden);
         }
+        let mode = match self.login {
+            Some(given) => given,
+            None if self.rules.current().generation() > 0 => LoginMode::Required,
+            None if scraper.host.is_loopback() => LoginMode::Off,
+            None => return Err(Rejection::NotLocal),
+        };
         if let (None, Some(Err(why))) = (&login, &scraper.certificate_name)
-            && self.listener.login != LoginMode::Off
+            && mode != LoginMode::Off
         {
             log_seldom!(warn, "{} has no login for the metrics page: {why}", scraper.host);
         }
-        let (principal, refusal) = match (self.listener.login, login, &scraper.certificate_name) {
+        let (principal, refusal) = match (mode, login, &scraper.certificate_name) {
             (LoginMode::Off, ..) => return Ok(()),
             (_, Some(login), _) => (self.check(scraper, login).await?, Rejection::Forbidden),
             (_, None, Some(Ok(name))) => (Principal::user(name), Rejection::Forbidden),
@@ -119,5 +126,27 @@ impl PageGuard {
             log_seldom!(warn, "{} failed to log in to the metrics page", scraper.host);
             Rejection::Unauthorized
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::server::config::{Flags, LoginFlag, ServerConfig};
+
+    #[test]
+    fn other_machines_get_the_page_without_a_login_only_by_a_choice() {
+        let admits = |login, unsecured: &str, host: &str| {
+            let (data_dir, unsecured) = (Some(vec!["d".into()]), Some(vec![unsecured.into()]));
+            let flags = Flags { data_dir, login, unsecured, ..Flags::default() };
+            let config = ServerConfig::resolve(flags, &[0]).unwrap();
+            let guard = PageGuard::new(&config.security, None, SharedRules::default());
+            guard.admit(&Scraper::at(host.parse().unwrap()), None).now_or_never().unwrap().is_ok()
+        };
+        assert!(admits(None, "", "::ffff:127.0.0.1") && !admits(None, "", "192.0.2.1"));
+        assert!(admits(None, "metrics", "192.0.2.1"));
+        assert!(admits(Some(LoginFlag::Off), "", "192.0.2.1"));
     }
 }

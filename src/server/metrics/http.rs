@@ -46,6 +46,8 @@ pub(super) enum Rejection {
     TooLong,
     Unauthorized,
     Forbidden,
+    /// The client is on another machine, and nobody has chosen whether it must log in.
+    NotLocal,
 }
 
 /// Reads a request. Returns `None` if the connection closes first.
@@ -151,6 +153,11 @@ impl Response {
                 "403 Forbidden",
                 "the metrics need the right to describe the cluster, and with --tls-client-ca a \
                  client certificate\n",
+            ),
+            Rejection::NotLocal => (
+                "403 Forbidden",
+                "a server without users shows its metrics only on loopback: add a user, or start \
+                 it with --unsecured metrics\n",
             ),
             Rejection::TooLong => {
                 ("431 Request Header Fields Too Large", "the headers are too long\n")

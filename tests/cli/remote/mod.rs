@@ -1,5 +1,6 @@
 //! Tiered storage through the real program, against the S3 mock.
 
+mod access;
 mod acks;
 mod bucket;
 mod divergence;

@@ -38,8 +38,6 @@ pub(crate) struct RestoreReport {
     pub outside_cut: usize,
     /// The number of abort markers that were appended, one per transaction and partition.
     pub abort_markers: usize,
-    /// The bucket had the users and ACLs.
-    pub has_access: bool,
     /// The errors that were passed over.
     pub damage: Vec<String>,
 }

@@ -6,6 +6,7 @@ use super::replica::Replica;
 use crate::format::checksum::crc32c;
 use crate::format::remote::ROOT_KEY;
 use crate::log::TAKEOVER_EPOCHS;
+use crate::server::access::closed_file;
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::host;
 use crate::server::remote::reader::BucketView;
@@ -61,9 +62,10 @@ impl Takeover {
         (view.checkpoint, view.head) = (committer.state().clone(), committer.state().clone());
         view.manifests.clone_from(committer.manifests());
         replica.update(store, view, damage).await?;
+        // The loss of the users must not open the server.
         let access = read_access(store, view)
             .await
-            .or_else(|error| damage.on_error(error).map(|()| None))?;
+            .or_else(|error| damage.on_error(error).map(|()| Some(closed_file().into())))?;
         Ok(Takeover { committer, access })
     }
 
@@ -85,7 +87,6 @@ impl Takeover {
             defaults,
         )?;
         (report.downloaded_bytes, report.damage) = (replica.downloaded_bytes(), damage.accepted);
-        report.has_access = self.access.is_some();
         replica.finish()?;
         self.committer.finish_restore().map(|()| report)
     }

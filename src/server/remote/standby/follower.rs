@@ -10,7 +10,7 @@ use tokio::sync::mpsc::Receiver;
 use super::former::{claim_first_root, clear_blank, has_topics};
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
-use crate::server::access::rules_of_file;
+use crate::server::access::rules_for_standby;
 use crate::server::config::remote::SILENT_INTERVALS_MIN;
 use crate::server::remote::commit::{CommitError, Committer, probe, test_write};
 use crate::server::remote::host::{now, timeout};
@@ -268,7 +268,13 @@ impl<'a> Follower<'a> {
     }
 
     async fn update(&mut self) -> Result<(), CommitError> {
-        let Standby { store, dirs, rules, .. } = self.standby;
+        let Standby { store, dirs, rules, has_given_login, .. } = self.standby;
+        if self.access != self.view.head.journal.access {
+            let file = read_access(store, &self.view).await?;
+            let read = rules_for_standby(file.as_deref(), store.url(), *has_given_login);
+            rules.publish(Arc::new(read.map_err(CommitError::Unfit)?));
+            self.access = self.view.head.journal.access;
+        }
         let replica = match &mut self.replica {
             Some(replica) => replica,
             none => {
@@ -280,11 +286,6 @@ impl<'a> Follower<'a> {
             }
         };
         replica.update(store, &self.view, &mut DamagePolicy::default()).await?;
-        if self.access != self.view.head.journal.access {
-            let file = read_access(store, &self.view).await?;
-            rules.publish(Arc::new(file.and_then(|it| rules_of_file(&it)).unwrap_or_default()));
-            self.access = self.view.head.journal.access;
-        }
         Ok(())
     }
 

@@ -44,6 +44,8 @@ pub(super) struct Standby {
     pub monitor: RemoteMonitor,
     /// The owner's users and ACLs guard the metrics page.
     pub rules: SharedRules,
+    /// `--login` is not `auto`.
+    pub has_given_login: bool,
     pub topic_defaults: TopicDefaults,
 }
 
@@ -93,7 +95,8 @@ pub(in crate::server) fn stand_by(
     let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
     let (monitor, rules, topic_defaults) =
         (monitor.clone(), rules.clone(), server.resolve_topic_defaults()?);
-    let standby = Standby { store, config, dirs, monitor, rules, topic_defaults };
+    let has_given_login = server.security.given_login().is_some();
+    let standby = Standby { store, config, dirs, monitor, rules, has_given_login, topic_defaults };
     let runtime =
         tokio::runtime::Builder::new_current_thread().thread_name("standby").enable_all().build();
     let runtime = runtime.map_err(|error| format!("starting the standby: {error}"))?;

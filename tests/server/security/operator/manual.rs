@@ -21,7 +21,7 @@ fn paste(site: &mut Site, block: &str) {
         site.stop();
     }
     for line in block.lines() {
-        if let Some(flags) = line.strip_prefix("ringlog serve --data-dir d ") {
+        if let Some(flags) = line.strip_prefix("ringlog serve --data-dir d") {
             site.serve(flags.trim_end_matches('&'));
             continue;
         }
