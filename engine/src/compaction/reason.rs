@@ -11,14 +11,14 @@ pub enum Reason {
     Tombstone,
     /// Retained: a transaction marker or other control record that is still needed.
     Marker,
+    /// Retained: the record has no key, so none replaces it. Kafka removes it.
+    NoKey,
     /// Removed: a later record has the same key.
     Replaced,
     /// Removed: a tombstone past its delete horizon.
     Deleted,
     /// Removed: part of an aborted transaction.
     Aborted,
-    /// Removed: the record has no key.
-    NoKey,
     /// Removed: the marker of a transaction that has no records left.
     MarkerOver,
 }
@@ -29,15 +29,15 @@ impl Reason {
         Reason::Later,
         Reason::Tombstone,
         Reason::Marker,
+        Reason::NoKey,
         Reason::Replaced,
         Reason::Deleted,
         Reason::Aborted,
-        Reason::NoKey,
         Reason::MarkerOver,
     ];
 
     pub fn stays(self) -> bool {
-        matches!(self, Reason::Newest | Reason::Later | Reason::Tombstone | Reason::Marker)
+        !matches!(self, Reason::Replaced | Reason::Deleted | Reason::Aborted | Reason::MarkerOver)
     }
 
     pub fn text(self) -> &'static str {
@@ -49,7 +49,7 @@ impl Reason {
             Reason::Replaced => "a newer record has its key",
             Reason::Deleted => "deleted its key long enough ago",
             Reason::Aborted => "its transaction was aborted",
-            Reason::NoKey => "it has no key",
+            Reason::NoKey => "it has no key, so no record replaces it",
             Reason::MarkerOver => "the end of a transaction of which nothing is left",
         }
     }

@@ -224,12 +224,12 @@ impl Model {
                 let closed = &mut self.log[..closed_end as usize];
                 for offset in offsets.start as usize..offsets.end as usize {
                     let (entry, later) = closed[offset..].split_first_mut().unwrap();
-                    let Record { key, value_len, time_ms, .. } = entry.record;
+                    let Record { key, value_len, .. } = entry.record;
                     let replaces =
                         |new: &Entry| new.record.key == key && new.record.time_ms <= old_ms;
-                    entry.is_removable |= (key.is_none() && time_ms <= old_ms)
-                        || later.iter().any(replaces)
-                        || (value_len.is_none() && entry.horizon_ms <= now_ms);
+                    entry.is_removable |= key.is_some()
+                        && (later.iter().any(replaces)
+                            || (value_len.is_none() && entry.horizon_ms <= now_ms));
                     entry.horizon_ms = entry.horizon_ms.min(horizon_ms);
                 }
             }

@@ -40,6 +40,21 @@ fn a_tombstone_stays_for_its_full_time_from_its_first_pass_on() {
     assert!(times.collect::<Vec<_>>().contains(&(T + 2)), "records keep their times");
 }
 
+#[test]
+fn records_without_a_key_stay_even_without_a_value() {
+    let mut log = Log::new(Codec::None);
+    log.segment(&[&[pair("", "1"), pair("a", "1"), ("".into(), None)], &[pair("a", "2")]]);
+    log.segment(&[]);
+    let world = stored_log(&log);
+    for after_ms in [0, 2 * DAY_MS] {
+        compact(&world, Pass { now_ms: PASS.now_ms + after_ms, ..PASS }).unwrap();
+        assert_eq!(
+            records(&world),
+            [(0, pair("", "1")), (2, ("".into(), None)), (3, pair("a", "2"))]
+        );
+    }
+}
+
 /// A consumer may read the old value until a pass's offset map includes the tombstone.
 #[test]
 fn a_tombstones_time_does_not_run_while_the_old_value_is_there() {

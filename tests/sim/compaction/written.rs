@@ -14,7 +14,7 @@ use super::offline::{DIR, files};
 /// The time of the first record, in milliseconds. Each record is a millisecond later.
 pub const T: i64 = 1_700_000_000_000;
 
-/// A key, and its value or `None` for a tombstone.
+/// A key, and its value or `None` for a tombstone. An empty key stands for none.
 pub type Pair = (String, Option<String>);
 
 pub fn pair(key: &str, value: &str) -> Pair {
@@ -40,7 +40,8 @@ impl Log {
             let mut builder = BatchBuilder::new();
             for (at, (key, value)) in (self.next..).zip(*records) {
                 let value = value.as_deref().map(str::as_bytes);
-                builder.append(Some(key.as_bytes()), value, &[], T + at);
+                let key = Some(key.as_bytes()).filter(|key| !key.is_empty());
+                builder.append(key, value, &[], T + at);
             }
             builder.attributes(Attributes(0));
             let mut batch = builder.finish(self.codec, None).unwrap().to_vec();
@@ -96,7 +97,10 @@ pub fn records(world: &World) -> Vec<(i64, Pair)> {
             while let Some(unpacked) = records.next() {
                 let record = unpacked.unwrap().record;
                 let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-                all.push((record.offset, (text(record.key.unwrap()), record.value.map(text))));
+                all.push((
+                    record.offset,
+                    (text(record.key.unwrap_or_default()), record.value.map(text)),
+                ));
             }
         }
     }
