@@ -6,6 +6,7 @@
 //! of the server.
 
 pub mod access;
+pub mod clock;
 pub mod compaction;
 pub mod format;
 pub mod io;

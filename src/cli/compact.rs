@@ -118,6 +118,7 @@ fn dry_run<I: Io>(
         first_dirty: part.first_dirty,
         rules: FilterRules {
             now_ms,
+            trusted_ms: now_ms,
             delete_retention_ms: CompactionConfig::default().delete_retention_ms,
             end: part.end,
         },

@@ -20,11 +20,15 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("text", &[]),
     ("deque", &[]),
     ("throttle", &["types"]),
-    ("format", &["types", "errors"]),
+    ("clock", &["types"]),
+    ("format", &["types", "errors", "clock"]),
     ("policy", &["types"]),
     ("io", &["types"]),
     ("compaction", &["types", "format", "io"]),
-    ("log", &["types", "deque", "errors", "throttle", "format", "policy", "io", "compaction"]),
+    (
+        "log",
+        &["types", "deque", "errors", "throttle", "clock", "format", "policy", "io", "compaction"],
+    ),
     ("protocol", &["types", "errors"]),
     ("access", &["types"]),
     ("request_error", &["types", "errors", "log", "protocol"]),
@@ -37,6 +41,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "messages",
         &[
             "types",
+            "clock",
             "errors",
             "format",
             "policy",
@@ -73,6 +78,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "server",
         &[
             "types",
+            "clock",
             "errors",
             "text",
             "format",

@@ -33,6 +33,8 @@ pub struct LastBatch {
 pub struct FilterRules {
     /// Start time of this pass, in milliseconds since 1970.
     pub now_ms: i64,
+    /// `now_ms` without the clock's recent jumps. A delete horizon passes by this time.
+    pub trusted_ms: i64,
     /// `delete.retention.ms`: the time for which tombstones are retained.
     pub delete_retention_ms: i64,
     /// The exclusive end offset of the cleanable range.
@@ -134,7 +136,7 @@ impl<'a> Filter<'a> {
             (self.transactions.records(old), None)
         };
         let horizon = old.delete_horizon_ms();
-        let is_due = horizon.is_some_and(|horizon| horizon <= self.rules.now_ms);
+        let is_due = horizon.is_some_and(|horizon| horizon <= self.rules.trusted_ms);
         let removal = if old.is_control() {
             (is_obsolete && is_due).then_some(Reason::MarkerOver)
         } else {
@@ -175,7 +177,7 @@ impl<'a> Filter<'a> {
         while let Some(unpacked) = records.next() {
             let record = unpacked.map_err(unpack_fault)?.record;
             let reason = removal.unwrap_or_else(|| {
-                decide(&record, old, self.keys, self.known_to, self.rules.now_ms)
+                decide(&record, old, self.keys, self.known_to, self.rules.trusted_ms)
             });
             self.tally.count(reason);
             if self.asked == Some(record.offset) {
@@ -186,7 +188,7 @@ impl<'a> Filter<'a> {
             self.stays.push(reason.stays());
             if reason.stays() {
                 summary.kept += 1;
-                summary.has_tombstones |= record.value.is_none();
+                summary.has_tombstones |= record.key.is_some() && record.value.is_none();
                 if summary.is_collected {
                     self.rewriter.add(&record);
                     summary.is_collected = self.rewriter.plain_len() <= self.batch_bytes_max;

@@ -367,7 +367,12 @@ impl Pass<'_, '_> {
         let old_bytes = group.iter().map(|segment| segment.len).sum();
         self.bytes_max = job.segment_bytes.max(old_bytes);
         self.index_limits = self.budget.index_limits(job.index_limits, old_bytes);
-        let mut output = SegmentWriter::begin(fs, dir, first.base, self.index_limits)?;
+        let mut arrival_ms = 0;
+        for path in group.iter().map(|one| job.dir.join(file_name(one.base, FileKind::Log))) {
+            let stat = fs.stat(&path).map_err(Error::io("inspecting", &path))?;
+            arrival_ms = stat.modified_ms.max(arrival_ms);
+        }
+        let mut output = SegmentWriter::begin(fs, dir, first.base, arrival_ms, self.index_limits)?;
         for segment in group {
             let copied = self.copy_one(fs, *segment, &mut output, &mut new, host);
             if let Err(error) = copied {
@@ -413,8 +418,8 @@ impl Pass<'_, '_> {
             };
             if let Some(left) = left {
                 if !output.has_capacity(&left.header, self.bytes_max) {
-                    let next =
-                        SegmentWriter::begin(fs, dir, left.header.base_offset, self.index_limits)?;
+                    let (base, arrival_ms) = (left.header.base_offset, output.arrival_ms());
+                    let next = SegmentWriter::begin(fs, dir, base, arrival_ms, self.index_limits)?;
                     new.push(std::mem::replace(output, next).finish(fs, dir)?);
                 }
                 output.push(fs, &left.header, left.bytes)?;

@@ -34,6 +34,8 @@ pub(super) struct SegmentWriter {
     /// `None` in a dry run.
     log: Option<(FileId, PathBuf)>,
     base: i64,
+    /// The latest modification time of the segments that this one replaces.
+    arrival_ms: i64,
     /// Length of the log, including buffered bytes.
     len: u64,
     unwritten: Vec<u8>,
@@ -49,12 +51,14 @@ impl SegmentWriter {
         fs: &mut BlockingFs<'_, I>,
         dir: Option<&Path>,
         base: i64,
+        arrival_ms: i64,
         limits: IndexLimits,
     ) -> Result<SegmentWriter, Error> {
         let log = dir.map(|dir| create(fs, path_of(dir, base, FileKind::Log, FileState::Cleaned)));
         Ok(SegmentWriter {
             log: log.transpose()?,
             base,
+            arrival_ms,
             len: 0,
             unwritten: Vec::with_capacity(CHUNK_BYTES),
             builder: IndexBuilder::new(base, limits),
@@ -98,6 +102,10 @@ impl SegmentWriter {
         Ok(())
     }
 
+    pub fn arrival_ms(&self) -> i64 {
+        self.arrival_ms
+    }
+
     /// Adds a `.txnindex` entry for a transaction whose abort marker is in this segment.
     pub fn add_aborted(&mut self, aborted: &AbortedTxn) {
         self.txn_index.extend_from_slice(&aborted.encode());
@@ -123,6 +131,7 @@ impl SegmentWriter {
             return Err(error);
         }
         if let Some((file, path)) = self.log.take() {
+            keep_arrival(fs, &path, self.arrival_ms);
             // Drop the new file's pages, so that they do not evict hot data from the page cache.
             let flushed = fs.fdatasync(file).and_then(|()| fs.drop_cache(file));
             fs.close(file).map_err(Error::io("closing", &path))?;
@@ -151,6 +160,18 @@ impl SegmentWriter {
     pub fn abandon<I: Io>(self, fs: &mut BlockingFs<'_, I>) {
         if let Some((file, _)) = self.log {
             let _ = fs.close(file); // the content is discarded
+        }
+    }
+}
+
+/// Retention counts from a file's modification time, so a pass must not renew that. But the uploader
+/// tells a rewritten file by a changed time, so it advances by a step that the file system keeps.
+/// After an error the records only count as younger.
+fn keep_arrival<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, arrival_ms: i64) {
+    for step_ms in [1, 2000] {
+        let _ = fs.io.set_modified(path, arrival_ms.saturating_add(step_ms));
+        if fs.stat(path).is_ok_and(|stat| stat.modified_ms > arrival_ms) {
+            return;
         }
     }
 }

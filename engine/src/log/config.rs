@@ -1,5 +1,6 @@
 //! The settings of one log. Settings that Kafka also has use Kafka's defaults.
 
+use crate::clock::ExpiryClock;
 use crate::format::index::IndexLimits;
 use crate::policy::FlushPolicy;
 use crate::policy::flush::FlushMethod;
@@ -39,6 +40,8 @@ pub struct LogConfig {
     pub is_retention_built_in: bool,
     /// The size to which retention trims the log. Negative means unlimited.
     pub retention_bytes: i64,
+    /// The server's clock for retention and the expiry of producers.
+    pub clock: ExpiryClock,
     pub tiering: TieringConfig,
     /// The delay between renaming a deleted segment's files and unlinking them.
     pub file_delete_delay_ms: i64,
@@ -86,6 +89,7 @@ impl Default for LogConfig {
             retention_ms: 7 * 24 * 3600 * 1000,
             is_retention_built_in: true,
             retention_bytes: -1,
+            clock: ExpiryClock::default(),
             tiering: TieringConfig::default(),
             file_delete_delay_ms: 60_000,
             max_compaction_lag_ms: i64::MAX,

@@ -1,5 +1,8 @@
-//! Decides which segments retention deletes, exactly as Kafka does: oldest first, by log start
-//! offset, then by size, then by age. `log::retention` deletes them.
+//! Decides which segments retention deletes, as Kafka does: oldest first, by log start offset, then
+//! by size, then by age. `log::retention` deletes them.
+//!
+//! Unlike in Kafka, a segment's arrival protects it under the built-in retention, and after a jump
+//! of the clock. The arrival is the mtime of its file.
 
 use crate::types::WallMs;
 
@@ -25,6 +28,8 @@ pub struct RetentionLimits {
     pub deletes: bool,
     /// `retention.ms`; negative means unlimited.
     pub retention_ms: i64,
+    /// `retention_ms` must also have passed since a segment's arrival.
+    pub counts_from_arrival: bool,
     /// `retention.bytes`; negative means unlimited.
     pub retention_bytes: i64,
 }
@@ -35,6 +40,11 @@ pub struct LogState {
     pub start: i64,
     pub high_watermark: i64,
     pub now: WallMs,
+    /// `now` without the clock's recent jumps. A timestamp alone expires by this.
+    pub trusted: WallMs,
+    /// `now` without the jumps of the last `retention_ms`. A segment expires by this if its arrival
+    /// does too.
+    pub trusted_since_arrival: WallMs,
 }
 
 /// The number of leading segments to delete, by the rule that selected them.
@@ -95,16 +105,24 @@ pub fn judge(
         expired.by_size = at - expired.by_start;
     }
     if limits.deletes && limits.retention_ms >= 0 {
-        while at < count && is_deletable(at) {
-            let one = candidate(at);
-            let is_time = one.newest >= 0 && !is_future(one.newest, log.now);
-            let Some(newest) = Some(one.newest).filter(|_| is_time).or(one.modified) else {
-                return RetentionDecision::AskAge(at);
-            };
-            if log.now.saturating_sub(newest) <= limits.retention_ms {
+        let is_over = |time: WallMs, now: WallMs| now.saturating_sub(time) > limits.retention_ms;
+        for next in (at..count).take_while(|next| is_deletable(*next)) {
+            let RetentionCandidate { newest, modified, .. } = candidate(next);
+            let is_time = newest >= 0 && !is_future(newest, log.now);
+            if is_time && !is_over(newest, log.trusted_since_arrival) {
                 break;
             }
-            at += 1;
+            let is_time_enough = is_time && !limits.counts_from_arrival && next == at;
+            if !(is_time_enough && is_over(newest, log.trusted)) {
+                match modified {
+                    None => return RetentionDecision::AskAge(next),
+                    // A wrong clock has stamped it. It has arrived before the next, and goes with it.
+                    Some(modified) if is_future(modified, log.now) => continue,
+                    Some(modified) if is_over(modified, log.trusted_since_arrival) => {}
+                    Some(_) => break,
+                }
+            }
+            at = next + 1;
         }
         expired.by_age = at - expired.by_start - expired.by_size;
     }
@@ -115,9 +133,19 @@ pub fn judge(
 mod tests {
     use super::*;
 
-    const FOR_EVER: RetentionLimits =
-        RetentionLimits { deletes: true, retention_ms: -1, retention_bytes: -1 };
-    const NOW: LogState = LogState { start: 0, high_watermark: 100, now: 10_000_000 };
+    const FOR_EVER: RetentionLimits = RetentionLimits {
+        deletes: true,
+        retention_ms: -1,
+        counts_from_arrival: false,
+        retention_bytes: -1,
+    };
+    const NOW: LogState = LogState {
+        start: 0,
+        high_watermark: 100,
+        now: 10_000_000,
+        trusted: 10_000_000,
+        trusted_since_arrival: 10_000_000,
+    };
 
     /// Segments of ten offsets each.
     fn log(sizes_and_times: &[(u64, i64)]) -> Vec<RetentionCandidate> {
@@ -153,7 +181,8 @@ mod tests {
             [0, 0, 0, 1, 1, 1, 2, 3, 3]
         );
         assert_eq!(at(0), 4, "the active one too");
-        let compacted = RetentionLimits { deletes: false, retention_bytes: 0, retention_ms: 0 };
+        let compacted =
+            RetentionLimits { deletes: false, retention_bytes: 0, retention_ms: 0, ..FOR_EVER };
         assert_eq!(expired(&segments, compacted, NOW).count(), 0);
     }
 
@@ -178,6 +207,17 @@ mod tests {
             assert_eq!(expired(&segments, limits, NOW).by_age, 1, "{newest}");
             segments[0].modified = Some(NOW.now - 1000);
             assert_eq!(expired(&segments, limits, NOW).by_age, 0, "{newest}");
+        }
+    }
+
+    #[test]
+    fn a_segment_with_an_arrival_in_the_future_goes_with_the_next_that_arrived_long_ago() {
+        let limits = RetentionLimits { retention_ms: 1000, ..FOR_EVER };
+        let (future, old) = (NOW.now + FUTURE_MS + 1, NOW.now - 1001);
+        for (arrival, count) in [(old, 2), (old + 1, 0), (future, 0)] {
+            let mut segments = log(&[(1, future), (1, old)]);
+            (segments[0].modified, segments[1].modified) = (Some(future), Some(arrival));
+            assert_eq!(expired(&segments, limits, NOW).by_age, count, "{arrival}");
         }
     }
 

@@ -49,6 +49,7 @@ impl TieringConfig {
         RetentionLimits {
             deletes: true,
             retention_ms: self.local_retention_ms,
+            counts_from_arrival: false,
             retention_bytes: self.local_retention_bytes,
         }
     }

@@ -1,30 +1,27 @@
-//! Warns of JSON lines whose timestamps make retention delete their records at once. The server
-//! acks such records like any other, as Kafka does.
+//! Warns of JSON lines whose timestamps make a `retention.ms` that somebody has set delete their
+//! records at once. The server acks such records like any other, as Kafka does.
 
 use std::ops::Range;
 
-use ringlog_client::Config;
+use ringlog_client::{Config, ConfigSource};
 
 use crate::cli::args::time;
 
-/// Kafka's and ringlog's default of `retention.ms`.
-const RETENTION_DEFAULT_MS: i64 = 7 * 86_400_000;
 /// Timestamps of ten digits: the years 2001 to 2286 in seconds, but early 1970 in milliseconds.
 const IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Retention {
     Ms(i64),
+    /// No timestamp is known to be too old.
     Unlimited,
-    /// The user may not read the topic's settings.
-    Unknown,
     /// The server replaces the timestamps.
     FromArrival,
 }
 
 pub(super) struct ExpiryCheck {
     retention: Retention,
-    /// The number of records that are, or may be, expired.
+    /// The number of records that are expired.
     expired: u64,
     has_warned_of_seconds: bool,
 }
@@ -33,11 +30,13 @@ impl ExpiryCheck {
     pub(super) fn new(configs: &[Config]) -> ExpiryCheck {
         let value = |key: &str| configs.iter().find(|one| one.key == key).map(|one| &*one.value);
         let deletes = |policy: &str| policy.split(',').any(|one| one.trim() == "delete");
-        let retention = match value("retention.ms").and_then(|ms| ms.parse().ok()) {
+        // The built-in retention also counts from the arrival.
+        let is_set =
+            |one: &&Config| one.key == "retention.ms" && one.source != ConfigSource::Default;
+        let retention = match configs.iter().find(is_set).and_then(|one| one.value.parse().ok()) {
             _ if value("message.timestamp.type") == Some("LogAppendTime") => Retention::FromArrival,
-            None => Retention::Unknown,
             Some(ms @ 0..) if value("cleanup.policy").is_none_or(deletes) => Retention::Ms(ms),
-            Some(_) => Retention::Unlimited,
+            _ => Retention::Unlimited,
         };
         ExpiryCheck { retention, expired: 0, has_warned_of_seconds: false }
     }
@@ -48,7 +47,6 @@ impl ExpiryCheck {
     pub(super) fn observe(&mut self, line: u64, timestamp: i64, now_ms: i64) -> Option<String> {
         let oldest_kept = match self.retention {
             Retention::Ms(ms) => now_ms.saturating_sub(ms),
-            Retention::Unknown => now_ms.saturating_sub(RETENTION_DEFAULT_MS),
             Retention::Unlimited => 0,
             Retention::FromArrival => return None,
         };
@@ -83,11 +81,7 @@ impl ExpiryCheck {
     }
 
     fn consequence(&self) -> String {
-        match self.retention {
-            Retention::Ms(ms) => {
-                format!("already expired (retention.ms={ms}) and due for deletion")
-            }
-            _ => "already expired if retention.ms, which you may not read, has its default".into(),
-        }
+        let Retention::Ms(ms) = self.retention else { unreachable!("no other expires a record") };
+        format!("already expired (retention.ms={ms}) and due for deletion")
     }
 }

@@ -91,13 +91,14 @@ pub(super) fn run<I: Io>(
     let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
     let segments: Vec<OldSegment> = segments.map(|segment| old_segment(fs, log, segment)).collect();
     let producers: HashMap<_, _> = state.producers.into_iter().collect();
-    let settings = &log.settings;
+    let (settings, now_ms) = (&log.settings, fs.io.wall_ms());
     let job = CompactionJob {
         dir: &log.dir,
         segments: &segments,
         first_dirty: part.first_dirty,
         rules: FilterRules {
-            now_ms: fs.io.wall_ms(),
+            now_ms,
+            trusted_ms: settings.log.clock.trusted(fs.io.now(), now_ms),
             delete_retention_ms: settings.compaction.delete_retention_ms,
             end: part.end,
         },

@@ -218,7 +218,8 @@ fn due_part<I: Io>(
     let closed = Some(&state.closed).filter(|closed| !closed.is_unsound)?;
     let ends = CleanerOffsets { clean_to: log.clean_to, ..closed.ends };
     let (config, now_ms) = (&log.settings.compaction, fs.io.wall_ms());
-    let part = cleanable(&closed.segments, &ends, config, now_ms);
+    let trusted_ms = log.settings.log.clock.trusted_for(config.lag_min_ms, fs.io.now(), now_ms);
+    let part = cleanable(&closed.segments, &ends, config, trusted_ms);
     let oldest_ms = match config.lag_max_ms {
         i64::MAX => None,
         _ => oldest_ms(fs, log, &closed.segments, part.first_dirty),

@@ -75,7 +75,7 @@ pub fn compact(world: &World, pass: Pass) -> Result<PassResult, Error> {
         dir,
         segments: closed,
         first_dirty: part.first_dirty,
-        rules: FilterRules { now_ms, delete_retention_ms, end: part.end },
+        rules: FilterRules { now_ms, trusted_ms: now_ms, delete_retention_ms, end: part.end },
         producers: &found.producers_since(pass.now_ms - PRODUCERS_LIVE_MS),
         segment_bytes: pass.segment_bytes,
         index_limits: IndexLimits { interval_bytes: 512, index_bytes_max: 1200 },

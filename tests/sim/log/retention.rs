@@ -21,6 +21,7 @@ fn config() -> LogConfig {
         index_interval_bytes: 100,
         segment_index_bytes: 200,
         retention_ms: -1,
+        is_retention_built_in: false,
         file_delete_delay_ms: 1000,
         ..LogConfig::default()
     }

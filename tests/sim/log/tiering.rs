@@ -174,7 +174,11 @@ fn retention_needs_no_store_and_expired_segments_are_not_offered() {
     fill(&mut driver, 5);
     world.advance(Micros::from_ms(2000));
     fill(&mut driver, 3);
-    driver.log.set_config(LogConfig { retention_ms: 1000, ..config() });
+    driver.log.set_config(LogConfig {
+        retention_ms: 1000,
+        is_retention_built_in: false,
+        ..config()
+    });
     pass(&mut driver).unwrap();
     assert_eq!((starts(&driver), logs(&world)), ((16, 16), vec![16, 18]));
     let offered: Vec<i64> = driver.log.to_copy().sealed.iter().map(|one| one.base).collect();

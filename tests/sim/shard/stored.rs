@@ -228,12 +228,18 @@ fn a_wrong_greatest_time_reaches_neither_log_nor_index() {
     }
 }
 
-/// Records older than the retention time are accepted, as in Kafka, and soon deleted. The server
+/// Records older than a retention time that is set are accepted, as in Kafka, and soon deleted. The server
 /// warns and counts them. With append time they are not old.
 #[test]
 fn records_that_retention_will_soon_delete_are_counted() {
     let long_ago = NOW - 2 * 365 * 24 * HOUR_MS;
-    let mut server = create(&Setup::default());
+    let set = |change: fn(&mut TopicSettings)| {
+        setup(move |s| {
+            s.log.is_retention_built_in = false;
+            change(s);
+        })
+    };
+    let mut server = create(&set(|_| {}));
     let (mut wire, handle) = (server.connect(), server.handles[0]);
     server.produce(&mut wire, handle, &stamped(&[NOW, long_ago], Codec::None));
     server.produce(&mut wire, handle, &stamped(&[-1], Codec::None));
@@ -248,8 +254,9 @@ fn records_that_retention_will_soon_delete_are_counted() {
         |s: &mut TopicSettings| s.log_append_time = true,
         |s: &mut TopicSettings| s.log.retention_ms = -1,
         |s: &mut TopicSettings| s.log.deletes = false,
+        |s: &mut TopicSettings| s.log.is_retention_built_in = true,
     ] {
-        let mut server = create(&setup(change));
+        let mut server = create(&set(change));
         let (mut wire, handle) = (server.connect(), server.handles[0]);
         server.produce(&mut wire, handle, &stamped(&[long_ago], Codec::None));
         assert_eq!(server.counters().records_past_retention, 0);

@@ -40,7 +40,7 @@ pub fn run(
         dir: &dir,
         segments: &segments,
         first_dirty: 0,
-        rules: FilterRules { now_ms: 0, delete_retention_ms: 0, end },
+        rules: FilterRules { now_ms: 0, trusted_ms: 0, delete_retention_ms: 0, end },
         producers: &HashMap::new(),
         segment_bytes: log_bytes / SEGMENTS,
         index_limits: IndexLimits { interval_bytes: 4096, index_bytes_max: 10 << 20 },

@@ -36,7 +36,7 @@ pub struct RemoteSegment {
     pub bytes: u64,
     /// The greatest timestamp of its batches, or -1.
     pub max_timestamp: i64,
-    /// The modification time of the `.log`, by which retention judges it if it has no timestamps.
+    /// The modification time of the `.log`, which retention takes for the arrival of its records.
     pub modified_ms: i64,
     /// The number of aborted transactions. The upload has a `.txnindex` if there are any.
     pub aborted: u32,

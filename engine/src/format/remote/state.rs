@@ -15,6 +15,7 @@ use super::tick::{
     AccessCopy, CutStatus, NextPlacement, NodeState, TailChange, Tick, TickCatalogue,
     TopicOverrides,
 };
+use crate::clock::ClockHistory;
 use crate::format::checkpoint::EpochStart;
 
 /// No server writes this many ticks, and counting on from here cannot overflow.
@@ -49,6 +50,9 @@ pub struct JournalState {
     /// The leader epoch of the owner that it has replaced, unless it was allowed to skip damage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_epoch: Option<i32>,
+    /// The owner's clock at the last tick, by which its successor tells a wrong one of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<ClockHistory>,
     pub node: NodeState,
     pub access: Option<AccessCopy>,
     #[serde(default)]
@@ -127,9 +131,15 @@ impl BucketState {
         root.committed_ms = root.committed_ms.max(tick.time_ms);
         root.next_producer_id = root.next_producer_id.max(tick.next_producer_id);
         root.interval_ms = tick.interval_ms;
+        journal.clock.clone_from(&tick.clock);
         (journal.next, journal.has_ticks, journal.has_ended) =
             (journal.next + 1, true, tick.is_last);
         Ok(())
+    }
+
+    /// What is known of the owner's clock.
+    pub fn clock(&self) -> ClockHistory {
+        self.journal.clock.clone().unwrap_or(ClockHistory::at(self.root.committed_ms))
     }
 
     /// Returns true if the owner has stopped cleanly, and nobody has begun to take its place.

@@ -14,6 +14,7 @@ use super::key::{PartitionPrefix, UploadId};
 use super::manifest::validate_epochs;
 use super::producers::DeletedBatches;
 use super::root::{RootTopic, validate_topics};
+use crate::clock::ClockHistory;
 use crate::format::checkpoint::EpochStart;
 
 pub const JOURNAL_DIR: &str = "journal";
@@ -32,6 +33,9 @@ pub struct Tick {
     pub id: UploadId,
     /// The time by the owner's clock, in milliseconds since 1970.
     pub time_ms: i64,
+    /// Versions up to 0.6.0 write none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<ClockHistory>,
     pub interval_ms: u64,
     pub next_producer_id: i64,
     /// The owner has stopped cleanly, and has acked nothing after this tick.

@@ -43,6 +43,7 @@ pub(super) struct Replay {
     deleted_to: Offset,
     /// The base offset and size of each segment before that one whose file is still there.
     deleted: Vec<(Offset, u64)>,
+    /// The time against which the snapshots' producers expire.
     wall: WallMs,
     now: Micros,
     expiration_ms: i64,
@@ -68,7 +69,7 @@ impl Replay {
             loaded: 0,
             deleted_to: Offset::ZERO,
             deleted: Vec::new(),
-            wall,
+            wall: config.clock.trusted(now, wall),
             now,
             expiration_ms: config.producer_expiration_ms,
             has_store: config.tiering.has_store,

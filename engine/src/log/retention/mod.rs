@@ -131,14 +131,24 @@ impl Retention {
         let limits = RetentionLimits {
             deletes: cx.config.deletes,
             retention_ms: cx.config.retention_ms,
+            counts_from_arrival: cx.config.is_retention_built_in,
             retention_bytes: cx.config.retention_bytes,
         };
-        let log = LogState { start: self.start.get(), high_watermark: high.get(), now: wall };
+        let (clock, start) = (&cx.config.clock, self.start.get());
+        let state = |limits: &RetentionLimits| LogState {
+            start,
+            high_watermark: high.get(),
+            now: wall,
+            trusted: clock.trusted(cx.now, wall),
+            trusted_since_arrival: clock.trusted_for(limits.retention_ms, cx.now, wall),
+        };
+        let local_limits = cx.config.tiering.local_limits();
+        let (log, local_log) = (state(&limits), state(&local_limits));
         let evicted = remote.evicted(self.start, segments.first_base());
         let delete = self.judge(evicted, segments, &limits, &log, cx)?;
         let mut evict = 0;
         if remote.may_evict(cx.config) {
-            evict = self.judge(&[], segments, &cx.config.tiering.local_limits(), &log, cx)?.count();
+            evict = self.judge(&[], segments, &local_limits, &local_log, cx)?.count();
             // The copy may have the same damage, and only a local segment is listed and repaired.
             let is_corrupt =
                 |one: &Segment| one.damage().ranges().iter().any(|it| !it.is_unreadable());
@@ -315,8 +325,10 @@ impl Retention {
 /// The maximum timestamp by which a segment's age is judged, and its file's modification time.
 fn newest_and_modified(segment: &Segment, wall: WallMs) -> (WallMs, Option<WallMs>) {
     let size = segment.progress().staged().pos;
-    let (modified, newest) =
-        (segment.age().modified(size, wall), segment.index().max_timestamp().0);
+    // Records that only the journal has so far have not changed the file's time.
+    let is_written = segment.progress().written().pos == size;
+    let modified = if is_written { segment.age().modified(size, wall) } else { Some(wall) };
+    let newest = segment.index().max_timestamp().0;
     if segment.is_max_timestamp_verified() {
         return (newest, modified);
     }

@@ -274,10 +274,11 @@ fn check_client(
     }
 }
 
-/// The number of records in batches that are already older than `retention.ms`.
+/// The number of records in batches that are already older than a `retention.ms` that somebody has
+/// set.
 fn older_than_retention(settings: &TopicSettings, batches: &Summaries, wall: WallMs) -> u64 {
     let log = &settings.log;
-    if !log.deletes || log.retention_ms < 0 {
+    if !log.deletes || log.retention_ms < 0 || log.is_retention_built_in {
         return 0;
     }
     // Records without a timestamp age from the file's mtime.

@@ -462,6 +462,8 @@ fn stamped(mut state: BucketState) -> BucketState {
 
 fn claimed(mut state: BucketState) -> BucketState {
     state.journal.is_claimed = true;
+    // The new root gets the time of another clock.
+    state.journal.clock = Some(state.clock());
     state
 }
 

@@ -52,7 +52,7 @@ pub(super) async fn run(
     })
     .await?;
     for FileDownload { source, path, .. } in files {
-        // Retention and compaction read the modification time of a segment without timestamps.
+        // Retention takes the modification time for the arrival of the records.
         if let FileSource::Segment(segment, FileKind::Log) = source {
             host()
                 .set_modified(path, segment.modified_ms)

@@ -207,6 +207,13 @@ impl ReplicaLog {
     /// with an open transaction.
     pub fn seal(&mut self, damage: &mut DamagePolicy) -> Result<Vec<ProducerEntry>, StoreError> {
         self.index(0, damage)?;
+        // The arrival of these records is unknown, so retention counts from now, unless this clock
+        // is behind the owner's.
+        for (base, file) in &self.tail {
+            let path = self.dir.join(file_name(*base, FileKind::Log));
+            if_found(host().set_modified(&path, host().wall_ms().max(file.wanted.since_ms)))
+                .map_err(failed("setting the time of", &path))?;
+        }
         if let Some(inputs) = self.inputs.as_ref().filter(|_| !self.deleted.is_empty()) {
             let name = file_name(inputs.tail_base, FileKind::Snapshot);
             self.write(&name, snapshot::render(&self.deleted))?;

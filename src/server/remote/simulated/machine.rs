@@ -188,9 +188,8 @@ impl Host for Entered {
         change(path, |fs, file| fs.truncate(file, len))
     }
 
-    /// The simulated file system has no such call, and the file only counts as younger.
-    fn set_modified(&self, _: &Path, _: WallMs) -> io::Result<()> {
-        Ok(())
+    fn set_modified(&self, path: &Path, time: WallMs) -> io::Result<()> {
+        with_fs(|fs| fs.io.set_modified(path, time))
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {

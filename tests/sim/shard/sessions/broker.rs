@@ -222,7 +222,12 @@ impl Broker {
             dir: &dir,
             segments: &segments.collect::<Vec<_>>(),
             first_dirty: log.ends.start,
-            rules: FilterRules { now_ms: 2_000, delete_retention_ms: 0, end: log.ends.growing },
+            rules: FilterRules {
+                now_ms: 2_000,
+                trusted_ms: 2_000,
+                delete_retention_ms: 0,
+                end: log.ends.growing,
+            },
             producers: &HashMap::new(),
             segment_bytes: 1 << 20,
             index_limits: IndexLimits { interval_bytes: 4096, index_bytes_max: 1 << 20 },
