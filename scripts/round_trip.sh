@@ -65,14 +65,14 @@ to=(--server "$address")
 for codec in none zstd; do
   echo "== codec $codec"
   "$ringlog" topic create "plain-$codec" "${to[@]}"
-  "$ringlog" produce "plain-$codec" --file "$input" --compression "$codec" "${to[@]}"
+  "$ringlog" produce "plain-$codec" --file "$input" -D '\n' --compression "$codec" "${to[@]}"
   "$ringlog" consume "plain-$codec" --offset earliest "${to[@]}" | cmp - "$input"
   echo "identical"
 done
 
 echo "== kill -9 in the middle, with durable acks; the producer goes on by itself"
 "$ringlog" topic create killed "${to[@]}"
-"$ringlog" produce killed --file "$input" --acks durable "${to[@]}" >"$work/produce.out" 2>"$work/produce.err" &
+"$ringlog" produce killed --file "$input" -D '\n' --acks durable "${to[@]}" >"$work/produce.out" 2>"$work/produce.err" &
 producer=$!
 end() { "$ringlog" offsets "$1" --time latest --json "${to[@]}" | sed -n 's/.*"offset": *\([0-9-]*\).*/\1/p' | head -n 1; }
 for _ in $(seq 2000); do
@@ -90,7 +90,7 @@ echo "identical: no line is missing or repeated"
 
 echo "== kill -9 in the middle; the producer gives up, and every acked line must be there"
 "$ringlog" topic create prefix "${to[@]}"
-"$ringlog" produce prefix --file "$input" --acks durable --retries 0 "${to[@]}" \
+"$ringlog" produce prefix --file "$input" -D '\n' --acks durable --retries 0 "${to[@]}" \
   >"$work/produce.out" 2>"$work/produce.err" &
 producer=$!
 for _ in $(seq 2000); do
@@ -108,7 +108,7 @@ held=$(wc -l <"$work/prefix.txt")
 cmp -n "$(stat -c %s "$work/prefix.txt")" "$work/prefix.txt" "$input"
 [ "$held" -ge "${acked:-0}" ] || { echo "lost lines: $acked acked, $held there" >&2; exit 1; }
 echo "$acked lines were acked, $held are there, and they are the beginning of the file"
-"$ringlog" produce prefix --file "$input" --from-line $((held + 1)) "${to[@]}"
+"$ringlog" produce prefix --file "$input" -D '\n' --from-line $((held + 1)) "${to[@]}"
 "$ringlog" consume prefix --offset earliest "${to[@]}" | cmp - "$input"
 echo "identical after the rest was sent"
 

@@ -186,8 +186,15 @@ fn kcats_json_is_stored_and_an_unknown_field_is_named() {
 }
 
 #[test]
-fn windows_line_endings_get_a_warning_also_after_the_first_line() {
-    let server = server_with(&["t"], "1");
-    let (code, error) = produce(&server, "t", &[], "unix\nwindows\r\n");
-    assert!(code == 0 && error.contains("CR LF"), "{error}");
+fn a_line_ends_in_lf_or_cr_lf_unless_a_flag_asks_for_exact_bytes() {
+    let server = server_with(&["t", "exact", "bytes", "cr"], "1");
+    let lines = "a:1\nb:2\r\na:\r\nb:\r";
+    assert_eq!(produce(&server, "t", &["-K:", "-Z"], lines), (0, String::new()));
+    assert_eq!(server.ok(&["consume", "t", "-f", "%k%S "]), "a1 b1 a-1 b-1 ");
+    for (topic, flag) in [("exact", r"-D\n"), ("bytes", "--encoding=bytes")] {
+        produce(&server, topic, &[flag], lines);
+        assert_eq!(server.ok(&["consume", topic]), format!("{lines}\n"));
+    }
+    let (code, error) = produce(&server, "cr", &[], "one\rtwo\r");
+    assert!(code == 1 && error.contains(r"-D '\r'") && server.end("cr") == 0, "{error}");
 }

@@ -11,7 +11,7 @@ use crate::support::needs;
 
 /// Input with empty lines, binary lines, long lines, carriage returns, and no newline at its end.
 fn awkward() -> Vec<u8> {
-    let mut bytes = b"plain\n\n\n\xff\xfe\x00binary\r\n".to_vec();
+    let mut bytes = b"plain\n\n\n\xff\xfe\x00bin\rary\n".to_vec();
     for len in [1usize, 127, 128, 8191, 300_000, 1_000_000] {
         bytes.extend((0..len).map(|i| match (i * 31 + len) as u8 {
             b'\n' => b'_',

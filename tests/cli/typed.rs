@@ -63,7 +63,7 @@ fn malformed_text_stops_the_input_and_encoding_bytes_sends_it_unchanged() {
         server.fed(&["produce", topic, "--encoding", "bytes"], input);
         assert_eq!(server.consumed(topic), [b"a\n", input].concat(), "{topic}");
     }
-    let marked_later = b"\x00\x01\x02\r\n\xef\xbb\xbf\n";
+    let marked_later = b"\x00\x01\x02\n\xef\xbb\xbf\n";
     server.ok(&["topic", "create", "d"]);
     server.fed(&["produce", "d"], marked_later);
     assert_eq!(server.consumed("d"), marked_later);

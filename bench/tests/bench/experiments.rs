@@ -66,8 +66,8 @@ fn codecs_shows_both_sides_cpu_time_and_the_stored_bytes_of_events_or_of_a_file(
         assert!(stderr(&bench(dir.path(), &[&["run", name], &own[..]].concat())).contains(why));
     }
     fs::write(&file, "one\rtwo\r").unwrap();
-    let warning = stderr(&bench(dir.path(), &[&["run", "--list"], &own[..]].concat()));
-    assert_eq!(warning.matches("only LF ends a line").count(), 1, "{warning}");
+    let refusal = stderr(&bench(dir.path(), &[&["run", "--list"], &own[..]].concat()));
+    assert!(refusal.contains("its lines end in CR alone"), "{refusal}");
 }
 
 fn stderr(output: &Output) -> String {

@@ -55,21 +55,18 @@ pub struct Transcoder<R> {
     ready: VecDeque<u8>,
     /// Only its byte-order mark says that the input is UTF-16LE.
     refuses_nul: bool,
-    /// True until the first chunk has been checked for a CR, which would end up in a record.
-    warns_of_cr: bool,
     /// Prints a message for the user.
     tell: fn(&str),
 }
 
 impl<R: Read> Transcoder<R> {
-    pub fn new(from: R, encoding: Encoding, warns_of_cr: bool, tell: fn(&str)) -> Transcoder<R> {
+    pub fn new(from: R, encoding: Encoding, tell: fn(&str)) -> Transcoder<R> {
         Transcoder {
             from,
             state: InputState::Starting(encoding),
             undecoded: Vec::new(),
             ready: VecDeque::new(),
             refuses_nul: false,
-            warns_of_cr: warns_of_cr && encoding != Encoding::Bytes,
             tell,
         }
     }
@@ -110,9 +107,6 @@ impl<R: Read> Transcoder<R> {
             }
             bytes = text.into_bytes();
         }
-        if !bytes.is_empty() && std::mem::take(&mut self.warns_of_cr) {
-            warn_of_line_endings(&bytes, self.tell);
-        }
         self.ready = bytes.into();
         Ok(())
     }
@@ -151,25 +145,6 @@ impl<R: Read> Read for Transcoder<R> {
     }
 }
 
-/// Warns about CR and CR LF line endings, which consumers may not expect.
-fn warn_of_line_endings(first: &[u8], tell: fn(&str)) {
-    let newline = memchr::memchr(b'\n', first);
-    if newline.is_none() && first.iter().filter(|byte| **byte == b'\r').count() > 1 {
-        tell(
-            "lines seem to end in CR alone, which does not end a record (`tr '\\r' '\\n'` changes \
-             the input)",
-        );
-    }
-    // In text, later lines count too: `cat` may have joined files from Unix and Windows.
-    let text = first.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-    if newline.is_some_and(|at| at > 0 && first[at - 1] == b'\r') || text.contains("\r\n") {
-        tell(
-            "lines end in CR LF: the CR is stored at the end of their values (`tr -d '\\r'` \
-             removes it from the input)",
-        );
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -190,9 +165,7 @@ mod tests {
 
     fn read(bytes: &[u8], encoding: Encoding, piece: usize) -> io::Result<Vec<u8>> {
         let mut all = Vec::new();
-        Transcoder::new(Pieces(bytes, piece), encoding, true, |_| {})
-            .read_to_end(&mut all)
-            .map(|_| all)
+        Transcoder::new(Pieces(bytes, piece), encoding, |_| {}).read_to_end(&mut all).map(|_| all)
     }
 
     fn wide(text: &str, is_big_endian: bool) -> Vec<u8> {
@@ -247,7 +220,7 @@ mod tests {
     fn a_short_first_line_does_not_wait_for_more_input() {
         let (reader, mut writer) = io::pipe().expect("a pipe");
         io::Write::write_all(&mut writer, b"a\n").expect("written");
-        let read = Transcoder::new(reader, Encoding::Auto, true, |_| {}).read(&mut [0; 8]);
+        let read = Transcoder::new(reader, Encoding::Auto, |_| {}).read(&mut [0; 8]);
         assert_eq!(read.expect("reads"), 2);
     }
 }

@@ -184,6 +184,10 @@ impl<'a> Feed<'a> {
                     let advice = factory.limit().advice_for_unread(number);
                     return Err(Stop::skipping(number, format!("{error}. {advice}")));
                 }
+                Err(error @ LineError::CrAlone) => {
+                    let when = " with one of these flags";
+                    return Err(Stop::Input { message: error.to_string(), next: 1, when });
+                }
                 Err(error @ LineError::Read { number, .. }) => {
                     let message = error.to_string();
                     return Err(Stop::Input { message, next: number + 1, when: "" });
@@ -292,7 +296,7 @@ impl<'a> Feed<'a> {
         mut lines: impl Iterator<Item = (usize, L)>,
         to_record: impl Fn(L, &Destinations) -> Result<Record<'l>, BadLine>,
     ) -> Result<Option<BadLine>, Stop> {
-        let (mut outcome, delimiter_len) = (Ok(None), self.args.delimiter.0.len());
+        let (mut outcome, delimiter_len) = (Ok(None), self.args.line_end().delimiter().len());
         let records = std::iter::from_fn(|| {
             loop {
                 let (len, line) = lines.next()?;

@@ -1,6 +1,6 @@
 //! Splits the input of `ringlog produce` into lines. A thread reads ahead into recycled buffers.
 //!
-//! A line is whatever ends in the delimiter, which is a newline by default.
+//! A line is whatever ends in the delimiter, which by default is LF or CR LF.
 
 use std::io::{self, Read};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
@@ -28,25 +28,60 @@ pub enum LineError {
     TooLong { number: u64, max: usize },
     #[error("reading after line {number}: {source}")]
     Read { number: u64, source: io::Error },
+    #[error(
+        "the input has CR but no LF: give -D '\\r' if that ends its lines, or -D '\\n' to send it \
+         as one record"
+    )]
+    CrAlone,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum LineEnd<'a> {
+    /// The input's last line may also end in a CR, as it does when a shell has removed the LF.
+    LfOrCrLf,
+    Exactly(&'a [u8]),
+}
+
+impl<'a> LineEnd<'a> {
+    /// The bytes at which the input is split.
+    pub fn delimiter(self) -> &'a [u8] {
+        match self {
+            LineEnd::LfOrCrLf => b"\n",
+            LineEnd::Exactly(bytes) => bytes,
+        }
+    }
 }
 
 type Chunk = io::Result<Vec<u8>>;
 
 /// The bytes that end a line.
 #[derive(Clone)]
-struct Delimiter(Finder<'static>);
+struct Delimiter {
+    finder: Finder<'static>,
+    /// A CR before them belongs to the line's end.
+    takes_cr: bool,
+}
 
 impl Delimiter {
     #[inline]
     fn len(&self) -> usize {
-        self.0.needle().len()
+        self.finder.needle().len()
     }
 
     #[inline]
     fn find(&self, bytes: &[u8]) -> Option<usize> {
-        match self.0.needle() {
+        match self.finder.needle() {
             [byte] => memchr::memchr(*byte, bytes),
-            _ => self.0.find(bytes),
+            _ => self.finder.find(bytes),
+        }
+    }
+
+    /// Removes from a line what remains of its end after the split.
+    #[inline]
+    fn trim<'a>(&self, line: &'a [u8]) -> &'a [u8] {
+        match line {
+            [rest @ .., b'\r'] if self.takes_cr => rest,
+            _ => line,
         }
     }
 
@@ -56,7 +91,7 @@ impl Delimiter {
             return 0;
         }
         // A search from the end could find other matches: `||` is twice in `|||`.
-        let end = self.0.find_iter(chunk).last().map_or(0, |at| at + self.len());
+        let end = self.finder.find_iter(chunk).last().map_or(0, |at| at + self.len());
         (chunk.len() - end).min(self.len() - 1)
     }
 }
@@ -85,12 +120,13 @@ impl LineReader {
     /// Starts the read-ahead thread. Lines before number `first` (counted from 1) are skipped.
     pub fn new(
         from: impl Read + Send + 'static,
-        delimiter: &[u8],
+        end: LineEnd<'_>,
         line_bytes_max: usize,
         first: u64,
     ) -> LineReader {
-        assert!((1..CHUNK_BYTES).contains(&delimiter.len()));
-        let delimiter = Delimiter(Finder::new(delimiter).into_owned());
+        assert!((1..CHUNK_BYTES).contains(&end.delimiter().len()));
+        let finder = Finder::new(end.delimiter()).into_owned();
+        let delimiter = Delimiter { finder, takes_cr: end == LineEnd::LfOrCrLf };
         let (full_sender, full) = sync_channel(CHUNKS);
         let (empty, empty_receiver) = channel();
         for _ in 1..CHUNKS {
@@ -135,11 +171,11 @@ impl LineReader {
                 self.at = line.end + self.delimiter.len();
                 self.number += 1;
                 if self.carry.is_empty() {
-                    return Ok(NextLine::Line(&self.chunk[line]));
+                    return Ok(NextLine::Line(self.delimiter.trim(&self.chunk[line])));
                 }
                 self.carry.extend_from_slice(&self.chunk[line]);
                 self.carry_used = true;
-                return Ok(NextLine::Line(&self.carry));
+                return Ok(NextLine::Line(self.delimiter.trim(&self.carry)));
             }
             self.check_len(rest.len())?;
             self.carry.extend_from_slice(rest);
@@ -151,7 +187,12 @@ impl LineReader {
                 Refilled::Never => {
                     self.carry_used = true;
                     self.number += 1;
-                    return Ok(NextLine::Line(&self.carry));
+                    let line = self.delimiter.trim(&self.carry);
+                    let has_cr = || str::from_utf8(line).is_ok_and(|text| text.contains('\r'));
+                    if self.number == 1 && self.delimiter.takes_cr && has_cr() {
+                        return Err(LineError::CrAlone);
+                    }
+                    return Ok(NextLine::Line(line));
                 }
             }
         }
@@ -167,7 +208,7 @@ impl LineReader {
             let len = delimiter.find(rest).filter(|len| len <= line_bytes_max)?;
             *at += len + delimiter.len();
             *number += 1;
-            Some(&rest[..len])
+            Some(delimiter.trim(&rest[..len]))
         })
     }
 
@@ -291,9 +332,20 @@ mod tests {
         }
     }
 
+    const LF: LineEnd<'_> = LineEnd::Exactly(b"\n");
+
     fn collect(bytes: &[u8], steps: Vec<usize>, max: usize) -> Result<Vec<Vec<u8>>, LineError> {
+        collect_to(LF, bytes, steps, max)
+    }
+
+    fn collect_to(
+        end: LineEnd<'_>,
+        bytes: &[u8],
+        steps: Vec<usize>,
+        max: usize,
+    ) -> Result<Vec<Vec<u8>>, LineError> {
         let from = Dribble { bytes: bytes.to_vec(), at: 0, steps, turn: 0 };
-        let mut lines = LineReader::new(from, b"\n", max, 1);
+        let mut lines = LineReader::new(from, end, max, 1);
         let mut all = Vec::new();
         loop {
             match lines.next(None)? {
@@ -328,6 +380,16 @@ mod tests {
         }
 
         #[test]
+        fn a_line_may_end_in_cr_lf_wherever_a_read_ends(
+            text in "[a\r\n]{0,40}\n",
+            step in 1usize..9,
+        ) {
+            let all = collect_to(LineEnd::LfOrCrLf, text.as_bytes(), vec![step], 100);
+            let expected = Vec::from_iter(text.lines().map(str::as_bytes));
+            prop_assert_eq!(all.expect("short lines"), expected);
+        }
+
+        #[test]
         fn a_delimiter_may_span_reads_and_overlap_itself(
             text in "[ab]{0,40}",
             delimiter in "[ab]{1,4}",
@@ -335,7 +397,8 @@ mod tests {
             skipped in 0usize..3,
         ) {
             let from = Dribble { bytes: text.clone().into(), at: 0, steps: vec![step], turn: 0 };
-            let mut lines = LineReader::new(from, delimiter.as_bytes(), 100, skipped as u64 + 1);
+            let end = LineEnd::Exactly(delimiter.as_bytes());
+            let mut lines = LineReader::new(from, end, 100, skipped as u64 + 1);
             let mut all = Vec::new();
             while let NextLine::Line(line) = lines.next(None).expect("short lines") {
                 all.push(line.to_vec());
@@ -352,7 +415,7 @@ mod tests {
             for (first, wanted) in [(1, None), (3, Some("c d")), (4, Some("d")), (6, Some(""))] {
                 let bytes = format!("a\n{}\nc\nd", "b".repeat(200)).into_bytes();
                 let from = Dribble { bytes, at: 0, steps: steps.clone(), turn: 0 };
-                let mut lines = LineReader::new(from, b"\n", 10, first);
+                let mut lines = LineReader::new(from, LF, 10, first);
                 let mut got = Vec::new();
                 let ended = loop {
                     match lines.next(None) {
@@ -392,7 +455,7 @@ mod tests {
     #[test]
     fn a_quiet_pipe_keeps_to_the_deadline_and_loses_nothing() {
         let (reader, mut writer) = io::pipe().expect("a pipe");
-        let mut lines = LineReader::new(reader, b"\n", 100, 1);
+        let mut lines = LineReader::new(reader, LF, 100, 1);
         io::Write::write_all(&mut writer, b"whole\nhal").expect("room");
         let soon = || Some(Instant::now() + Duration::from_millis(20));
         let mut waits = 0;

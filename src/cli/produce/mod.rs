@@ -30,7 +30,7 @@ use rustix::pipe::{fcntl_getpipe_size, fcntl_setpipe_size};
 use self::destinations::Routing;
 use self::encoding::{Encoding, Transcoder};
 use self::feed::{Feed, FeedSource};
-use self::lines::{CHUNK_BYTES, LineReader};
+use self::lines::{CHUNK_BYTES, LineEnd, LineReader};
 use self::records::RecordFactory;
 use self::separator::{KeySeparator, Separator};
 use self::summary::LoadSummary;
@@ -53,10 +53,10 @@ Examples:
   ringlog produce images a.png b.png                  # one record per file
   ringlog consume events --json | ringlog produce copy --input json
 
-Lines may contain any bytes. The newline is not sent, and the last line needs
-none. Keyed records are partitioned as by Kafka's producers; without keys, whole
-batches go to the partitions round-robin. Added partitions are used within
-seconds.
+Lines may contain any bytes. Their end, LF or CR LF, is not sent, and the last
+line needs none. Keyed records are partitioned as by Kafka's producers; without
+keys, whole batches go to the partitions round-robin. Added partitions are used
+within seconds.
 
 With --input json, each line is an object as `consume --json` or `kcat -J`
 prints it. Only its value is required. The record keeps the line's key, headers,
@@ -88,10 +88,10 @@ pub struct ProduceArgs {
     /// Ignore these fields of JSON lines: partition by key, or use the current time.
     #[arg(long, value_name = "FIELD", value_delimiter = ',', requires = "input")]
     ignore: Vec<IgnoredField>,
-    /// End lines at S instead of at a newline. It may contain '\n', '\r', '\t', '\0' and '\x1e'.
-    #[arg(short = 'D', long, default_value = r"\n", value_name = "S",
-          value_parser = Separator::parse)]
-    delimiter: Separator,
+    /// End lines at exactly S instead of at LF or CR LF. It may contain '\n', '\r', '\t', '\0' and
+    /// '\x1e'.
+    #[arg(short = 'D', long, value_name = "S", value_parser = Separator::parse)]
+    delimiter: Option<Separator>,
     /// Send to this partition only.
     #[arg(short, long, value_name = "N")]
     partition: Option<u32>,
@@ -110,7 +110,8 @@ pub struct ProduceArgs {
     #[arg(short = 'Z', long)]
     tombstone: bool,
     /// With auto, input with a byte-order mark is decoded and sent as UTF-8, and other input is
-    /// sent unchanged. With bytes, all input is. UTF-16 without a mark needs its name.
+    /// sent unchanged. With bytes, all input is, and only LF ends a line. UTF-16 without a mark
+    /// needs its name.
     #[arg(long, default_value = "auto", value_name = "E", ignore_case = true)]
     encoding: Encoding,
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec,
@@ -150,6 +151,17 @@ pub struct ProduceArgs {
 }
 
 impl ProduceArgs {
+    fn line_end(&self) -> LineEnd<'_> {
+        match &self.delimiter {
+            Some(Separator(bytes)) => LineEnd::Exactly(bytes),
+            // To JSON, a CR is white space.
+            None if self.encoding == Encoding::Bytes || self.input == InputFormat::Json => {
+                LineEnd::Exactly(b"\n")
+            }
+            None => LineEnd::LfOrCrLf,
+        }
+    }
+
     /// True if a record goes to the partition that its JSON line names.
     fn keeps_partitions(&self) -> bool {
         self.partition.is_none() && !self.ignore.contains(&IgnoredField::Partition)
@@ -221,7 +233,7 @@ fn time(text: &str) -> Result<Duration, String> {
 
 pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     if let Some(separator) = &args.key_separator
-        && (args.input == InputFormat::Json || separator.contains(&args.delimiter))
+        && (args.input == InputFormat::Json || separator.contains(args.line_end().delimiter()))
     {
         let message = if args.input == InputFormat::Json {
             "--key-separator can't be used with --input json, whose lines have a key field\n"
@@ -243,7 +255,7 @@ pub fn run(args: &ProduceArgs) -> Result<(), Failure> {
     });
     let started = Instant::now();
     let source = input.map_or(FeedSource::Files(&args.files), |input| {
-        let lines = LineReader::new(input.from, &args.delimiter.0, line_bytes_max, args.from_line);
+        let lines = LineReader::new(input.from, args.line_end(), line_bytes_max, args.from_line);
         FeedSource::Lines(Box::new(lines))
     });
     let fed = feed.run(source, &factory, line_bytes_max);
@@ -261,7 +273,6 @@ struct Input {
 
 impl Input {
     fn open(args: &ProduceArgs) -> Result<Input, Failure> {
-        let warns_of_cr = args.input == InputFormat::Lines && args.delimiter.0 == b"\n";
         let Some(path) = &args.file else {
             if io::stdin().is_terminal() {
                 eprint_line("reading lines from the terminal; end with Ctrl-D");
@@ -270,8 +281,7 @@ impl Input {
             if fcntl_getpipe_size(io::stdin()).is_ok_and(|size| size < CHUNK_BYTES) {
                 let _refused = fcntl_setpipe_size(io::stdin(), CHUNK_BYTES);
             }
-            let from =
-                Box::new(Transcoder::new(io::stdin(), args.encoding, warns_of_cr, eprint_line));
+            let from = Box::new(Transcoder::new(io::stdin(), args.encoding, eprint_line));
             return Ok(Input { from, len: None });
         };
         let say = |error| Failure(format!("{}: {error}", path.display()));
@@ -283,10 +293,7 @@ impl Input {
                 .read_at(&mut first, 0)
                 .is_ok_and(|len| args.encoding.of_text(&first[..len]).is_none());
         let len = is_size_known.then_some(about.len());
-        Ok(Input {
-            from: Box::new(Transcoder::new(file, args.encoding, warns_of_cr, eprint_line)),
-            len,
-        })
+        Ok(Input { from: Box::new(Transcoder::new(file, args.encoding, eprint_line)), len })
     }
 }
 

@@ -41,8 +41,8 @@ impl KeySeparator {
     }
 
     /// True if no line can hold the separator, because the delimiter is a part of it.
-    pub(super) fn contains(&self, delimiter: &Separator) -> bool {
-        let holds = |finder: &Finder<'_>| memchr::memmem::find(finder.needle(), &delimiter.0);
+    pub(super) fn contains(&self, delimiter: &[u8]) -> bool {
+        let holds = |finder: &Finder<'_>| memchr::memmem::find(finder.needle(), delimiter);
         holds(&self.escaped).and(holds(&self.verbatim)).is_some()
     }
 

@@ -4,7 +4,6 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
-use std::sync::Once;
 
 use serde::{Deserialize, Serialize};
 
@@ -27,14 +26,7 @@ pub struct PayloadFile {
 impl PayloadFile {
     pub fn read(path: PathBuf) -> Result<Self, String> {
         let lines = read_lines(&path).map_err(|error| error.to_string())?;
-        let file = Self::of(path, &lines);
-        if file.is_text && lines.iter().any(|line| line.contains(&b'\r')) {
-            // The command line is parsed twice.
-            static WARNING: Once = Once::new();
-            let why = "only LF ends a line, so its CRs stay in the values";
-            WARNING.call_once(|| note!("warning: --payload-file {}: {why}", file.path.display()));
-        }
-        Ok(file)
+        Ok(Self::of(path, &lines))
     }
 
     fn of(path: PathBuf, lines: &[Vec<u8>]) -> Self {
@@ -103,7 +95,12 @@ fn read_lines(path: &Path) -> io::Result<Vec<Vec<u8>>> {
         bytes = text.map_err(|error| why(io::Error::other(error)))?.into_bytes();
     }
     let lines = bytes.strip_suffix(b"\n").unwrap_or(&bytes).split(|byte| *byte == b'\n');
+    let lines = lines.map(|line| line.strip_suffix(b"\r").unwrap_or(line));
     let lines = Vec::from_iter(lines.map(|line| line[..line.len().min(LINE_BYTES_MAX)].to_vec()));
+    let has_cr = |line| str::from_utf8(line).is_ok_and(|text| text.contains('\r'));
+    if !bytes.contains(&b'\n') && lines.iter().any(|line| has_cr(line)) {
+        return Err(why(io::Error::other("its lines end in CR alone: convert them to LF")));
+    }
     if lines.iter().all(Vec::is_empty) {
         let is_pipe = fs::metadata(path).is_ok_and(|it| it.file_type().is_fifo());
         return Err(why(io::Error::other(if is_pipe {
@@ -128,6 +125,7 @@ mod tests {
         };
         assert_eq!(file(b"\xff\xfea\0\n\0b\0").lines().unwrap(), [b"a", b"b"]);
         assert_eq!(file(b"a\n\xe4").lines().unwrap(), [b"a", b"\xe4"]);
+        assert_eq!(file(b"a\r\nb\nc\r\n").lines().unwrap(), [b"a", b"b", b"c"]);
         fs::write(dir.path().join("malformed"), b"\xef\xbb\xbfa\n\xe4").unwrap();
         assert!(PayloadFile::read(dir.path().join("malformed")).unwrap_err().contains("line 2"));
         let caveat = |bytes: &[u8]| file(bytes).caveat(100_000).unwrap_or("none");
