@@ -1,6 +1,7 @@
 //! `ringlog remote salvage`: lists or prints the records that a failover has lost.
 
 use std::collections::{BTreeMap, HashSet};
+use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -27,7 +28,9 @@ in a directory named ringlog-fenced.ID. Without --topic, this lists the offsets
 there. The last of them may not have been acked, and then their producers have
 sent them again. Records of transactions are printed only if they committed,
 deleted ones never, and in a compacted topic not those of keys that the
-successor has written since.")]
+successor has written since.
+
+If it is in doubt which records are lost, the command prints nothing and fails.")]
 pub(super) struct RemoteSalvageArgs {
     /// Directories named ringlog-fenced.ID. Each data directory has its own.
     #[arg(value_name = "DIR", required = true)]
@@ -38,6 +41,10 @@ pub(super) struct RemoteSalvageArgs {
     /// Print them although the topic has remote.acks.
     #[arg(long, requires = "topic")]
     unacked: bool,
+    /// Print in spite of a doubt. The successor may then have these records, or newer values of
+    /// their keys, and others may be lost too.
+    #[arg(long)]
+    force: bool,
 }
 
 const UNACKED: &str = "the topic has remote.acks, so these records were not acked as durable, and \
@@ -45,30 +52,37 @@ const UNACKED: &str = "the topic has remote.acks, so these records were not acke
 
 pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
     let mut rows = table(&["partition", "first lost offset", "last lost offset", "remote.acks"]);
-    let mut out = StdoutWriter::stdout()?;
-    for path in &args.dirs {
-        let shown = escaped(&path.to_string_lossy());
-        let failed = |error: io::Error| Failure(format!("{shown}: {error}"));
-        let dir = FencedDir::open(path).map_err(failed)?;
-        dir.doubt.iter().for_each(|doubt| eprint_line(&format!("{shown}: {}", escaped(doubt))));
+    let (dirs, mut printable) = (open_all(args)?, Vec::new());
+    for (path, dir) in &dirs {
+        let failed = |error| failed_at(path, &error);
         for log in dir.logs.iter().filter(|log| args.topic.iter().all(|it| *it == log.topic)) {
             let lost = log.lost().map_err(failed)?;
-            if !lost.is_empty() {
-                let has_remote_acks = dir.remote_acks_topics.contains(&log.topic);
-                let name = escaped(&log.name());
-                let place = if args.dirs.len() > 1 { format!("{shown}/{name}") } else { name };
-                let [first, last] = [lost.start, lost.end - 1].map(|offset| offset.to_string());
-                rows.add_row([place, first, last, has_remote_acks.to_string()]);
-                if args.topic.is_some() && has_remote_acks && !args.unacked {
-                    return Err(Failure(UNACKED.to_owned()));
-                } else if args.topic.is_some() {
-                    let is_compacted = dir.compacted_topics.contains(&log.topic);
-                    let outdated = is_compacted.then(|| outdated_keys(log, path)).transpose();
-                    let outdated = outdated.map_err(failed)?.unwrap_or_default();
-                    print_records(log, &outdated, &mut out).map_err(failed)?;
-                }
+            if lost.is_empty() {
+                continue;
+            }
+            let has_remote_acks = dir.remote_acks_topics.contains(&log.topic);
+            let place = if dirs.len() > 1 { path.join(log.name()) } else { log.name().into() };
+            let place = escaped(&place.to_string_lossy());
+            let [first, last] = [lost.start, lost.end - 1].map(|offset| offset.to_string());
+            rows.add_row([place, first, last, has_remote_acks.to_string()]);
+            if args.topic.is_some() && has_remote_acks && !args.unacked {
+                return Err(Failure(UNACKED.to_owned()));
+            } else if args.topic.is_some() {
+                let outdated = if dir.compacted_topics.contains(&log.topic) {
+                    outdated_keys(log, path, args.force)
+                } else if args.force {
+                    Ok(HashSet::new())
+                } else {
+                    each_record(log, &mut |_, _| {}).map(|()| HashSet::new())
+                };
+                printable.push((path, log, outdated.map_err(failed)?));
             }
         }
+    }
+    // All logs are checked first. After a failure halfway, a second run would repeat records.
+    let mut out = StdoutWriter::stdout()?;
+    for (path, log, outdated) in printable {
+        print_records(log, &outdated, &mut out).map_err(|error| failed_at(path, &error))?;
     }
     out.finish()?;
     match &args.topic {
@@ -81,9 +95,40 @@ pub(super) fn run(args: &RemoteSalvageArgs) -> Result<(), Failure> {
     }
 }
 
+fn failed_at(path: &Path, why: &dyn Display) -> Failure {
+    Failure(format!("{}: {why}", escaped(&path.to_string_lossy())))
+}
+
+/// Opens each directory once, however often it is named. Refuses one that is in doubt.
+fn open_all(args: &RemoteSalvageArgs) -> Result<Vec<(&Path, FencedDir)>, Failure> {
+    let (mut dirs, mut seen) = (Vec::new(), HashSet::new());
+    for path in &args.dirs {
+        let failed = |error| failed_at(path, &error);
+        let real = path.canonicalize().map_err(failed)?;
+        let is_named_fenced = FencedDir::has_name(&real);
+        if !seen.insert(real) {
+            continue;
+        }
+        let dir = FencedDir::open(path).map_err(failed)?;
+        if let Some(doubt) = dir.doubt.as_deref().filter(|_| !args.force) {
+            let advice = if is_named_fenced {
+                "To print its records all the same, add --force, and leave out those that the \
+                 successor has before you produce them"
+            } else {
+                "Name a directory ringlog-fenced.ID, which a replaced owner makes when it starts \
+                 as a standby. To print the records of this one all the same, add --force"
+            };
+            let doubt = escaped(doubt);
+            return Err(failed_at(path, &format!("nothing is printed, because {doubt}. {advice}")));
+        }
+        dirs.push((path.as_path(), dir));
+    }
+    Ok(dirs)
+}
+
 /// Returns the keys of lost records for which the successor has a later one. Produced again, the
 /// lost value would replace that. This machine's replica or server has the successor's log.
-fn outdated_keys(log: &FencedLog, fenced_dir: &Path) -> io::Result<HashSet<Vec<u8>>> {
+fn outdated_keys(log: &FencedLog, fenced_dir: &Path, force: bool) -> io::Result<HashSet<Vec<u8>>> {
     let (mut lost, mut epoch, mut outdated) = (HashSet::new(), -1, HashSet::new());
     each_record(log, &mut |header, it| {
         lost.extend(it.record.key.map(<[u8]>::to_vec));
@@ -107,16 +152,20 @@ fn outdated_keys(log: &FencedLog, fenced_dir: &Path) -> io::Result<HashSet<Vec<u
              been paused",
             outdated.len()
         ),
+        Err(_) if force => return Ok(outdated),
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
             return Err(io::Error::other(format!(
                 "{name} is compacted, and its newer values are not known before the standby on \
-                 this machine follows the bucket. Wait for that, or stop it to print all records"
+                 this machine follows the bucket. Wait for that"
             )));
         }
-        Err(error) => format!(
-            "{name} is compacted, and the successor's log cannot be read on this machine \
-             ({error}). Produced again, these records replace any newer values of their keys"
-        ),
+        Err(error) => {
+            return Err(io::Error::other(format!(
+                "{name} is compacted, and the successor's log cannot be read on this machine \
+                 ({error}). Start the standby here, or add --force to print records that may \
+                 replace newer values of their keys"
+            )));
+        }
     });
     Ok(outdated)
 }

@@ -44,6 +44,13 @@ fn salvage(site: &Site, flags: &[&str]) -> (i32, String, String) {
     crate::run(&[&["remote", "salvage", &fenced_dirs(site, "a")[0]], flags].concat())
 }
 
+/// Checks that a doubt keeps `salvage` from printing, and returns what it prints with `--force`.
+fn forced(site: &Site, doubt: &str) -> String {
+    let (code, printed, error) = salvage(site, &["--topic", "t"]);
+    assert!(code == 1 && printed.is_empty() && error.contains(doubt), "{error}");
+    salvage(site, &["--topic", "t", "--force"]).1
+}
+
 fn values(json_lines: &str) -> Vec<String> {
     let value = |line: &str| line.parse::<serde_json::Value>().unwrap()["value"].clone();
     json_lines.lines().map(|line| value(line).as_str().unwrap().to_owned()).collect()
@@ -76,7 +83,12 @@ fn the_lost_offsets_are_logged_and_their_records_can_be_produced_again() {
     assert_eq!(Vec::from_iter(rows), ["t-0", "3", "4", "false", "uncopied-0", "0", "0", "false"]);
     assert!(salvage(&site, &["--topic", "whole"]).2.contains("no lost records of the topic"));
 
-    let lost = salvage(&site, &["--topic", "t"]).1;
+    let live = site.path("b").display().to_string();
+    let (code, printed, error) = salvage(&site, &[&live, "--topic", "t"]);
+    assert!(code == 1 && printed.is_empty() && error.contains("Name a directory"), "{error}");
+
+    // A directory that is named twice counts once.
+    let lost = salvage(&site, &[&aside, "--topic", "t"]).1;
     let mut produce = std::process::Command::new(env!("CARGO_BIN_EXE_ringlog"));
     produce.args(["produce", "t", "--input=json", &format!("--server={}", successor.addresses[0])]);
     let mut produce = produce.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
@@ -116,8 +128,7 @@ fn records_that_only_the_journal_has_are_salvaged_and_uncommitted_ones_are_not()
 
     // Version 0.4.0 has left directories without this file.
     std::fs::remove_file(format!("{}/lost-offset-checkpoint", fenced_dirs(&site, "a")[0])).unwrap();
-    let (_, all, warning) = salvage(&site, &["--topic", "t"]);
-    assert!(values(&all) == ["a", "committed", "plain"] && warning.contains("all are shown"));
+    assert_eq!(values(&forced(&site, "does not say which")), ["a", "committed", "plain"]);
 }
 
 #[test]
@@ -250,7 +261,7 @@ fn salvage_brings_back_no_deleted_record_and_no_value_that_a_later_one_has_repla
     let (_, printed, warning) = salvage(&site, &["--topic", "t"]);
     assert!(values(&printed) == ["lost"] && warning.contains("left out: 1."), "{warning}");
     returned.kill();
-    assert!(salvage(&site, &["--topic", "t"]).2.contains("replace any newer values"));
+    assert_eq!(values(&forced(&site, "replace newer values")), ["old", "lost"]);
 }
 
 #[test]
@@ -260,6 +271,5 @@ fn a_segment_that_the_bucket_has_lost_stays_on_the_disk_of_a_replaced_owner() {
     assert_eq!(restore(&site, "b", &[]).0, 0);
     let returned = following(&site, "a", ANY_PORT, &[]);
     assert_eq!(returned.lines("because the bucket has lost segments of t-0").len(), 1);
-    let (_, printed, warning) = salvage(&site, &["--topic", "t"]);
-    assert!(printed.lines().count() == 3 && warning.contains("has lost segments"), "{warning}");
+    assert_eq!(forced(&site, "has lost segments").lines().count(), 3);
 }

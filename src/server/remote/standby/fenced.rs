@@ -59,10 +59,15 @@ pub(crate) struct FencedLog {
 }
 
 impl FencedDir {
+    /// True if `path` is named like such a directory.
+    pub fn has_name(path: &Path) -> bool {
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(FENCED_PREFIX))
+    }
+
     /// Opens a directory for reading. If it was not trimmed, all counts as lost.
     pub fn open(path: &Path) -> io::Result<FencedDir> {
         let Some(bytes) = load(&path.join(LOST_OFFSETS_FILE))? else {
-            let doubt = "it does not say which records the successor has, so all are shown";
+            let doubt = "it does not say which records the successor has";
             return Ok(FencedDir { doubt: Some(doubt.into()), ..FencedDir::read(path, |_| 0)? });
         };
         let rows = parse_offsets(&bytes)
