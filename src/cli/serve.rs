@@ -29,6 +29,8 @@ const FIRST: [&str; 10] = [
     "print_config",
 ];
 
+const VARIABLE_PREFIX: &str = "RINGLOG_";
+
 /// The default data directory in the output of `--print-config`.
 const SAMPLE_DIR: &str = "/var/lib/ringlog";
 
@@ -72,7 +74,7 @@ pub fn arrange(command: Command) -> Command {
 impl ServeArgs {
     pub fn run(self) -> Result<(), Failure> {
         if !self.print_config {
-            unknown_variables();
+            refuse_misspelt_variables();
         }
         let sources = Sources::read(self.flags, self.config.as_deref());
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
@@ -167,22 +169,26 @@ fn report(
     print_line(&lines.join("\n"))
 }
 
-/// Warns about environment variables that look like misspelled settings. Other names are ignored:
-/// Kubernetes, for example, sets several for a service called ringlog.
-fn unknown_variables() {
-    let command = ServeArgs::augment_args(Command::new("serve"));
-    let known = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
-    let client = ServerArgs::augment_args(clap::Command::new("client"));
-    let of_clients = client.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
-    let known: Vec<&str> =
-        known.chain(of_clients).chain([PASSWORD_VARIABLE, "RINGLOG_LOG"]).collect();
-    for (name, _) in std::env::vars_os() {
-        let Some(name) = name.to_str().filter(|name| name.starts_with("RINGLOG_")) else {
-            continue;
+/// Exits at an environment variable that looks like a misspelt setting, because the server would
+/// run without that: without its TLS or its bucket, for example. Other names are ignored, since
+/// Kubernetes sets several for a service called ringlog.
+fn refuse_misspelt_variables() {
+    let variables = |command: Command| {
+        let names = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str());
+        Vec::from_iter(names.map(str::to_owned))
+    };
+    let settings = variables(ServeArgs::augment_args(Command::new("serve")));
+    let mut known = variables(ServerArgs::augment_args(Command::new("client")));
+    known.extend([PASSWORD_VARIABLE, "RINGLOG_LOG"].map(str::to_owned));
+    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    for name in names.filter(|name| name.starts_with(VARIABLE_PREFIX) && !known.contains(name)) {
+        // A short name is near to many that mean something else, as RINGLOG_IO is to RINGLOG_ID.
+        let is_near = |setting: &&String| {
+            let typos_max = ((setting.len() - VARIABLE_PREFIX.len()) / 3).min(2);
+            strsim::osa_distance(&name, setting) <= typos_max
         };
-        let meant = known.iter().find(|known| (1..=2).contains(&strsim::osa_distance(name, known)));
-        if let Some(meant) = meant.filter(|_| !known.contains(&name)) {
-            eprint_line(&format!("note: {name} is not a setting; did you mean {meant}?"));
+        if let Some(meant) = settings.iter().find(is_near).filter(|_| !settings.contains(&name)) {
+            refuse(&format!("{name} is not a setting; did you mean {meant}? Rename or unset it"));
         }
     }
 }

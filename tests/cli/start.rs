@@ -60,3 +60,16 @@ fn ringlog_in_terminal(no_color: &str) -> String {
     let output = script.output().expect("runs");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
+
+#[test]
+fn a_misspelt_variable_stops_the_start_and_a_foreign_one_does_not() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, code) in
+        [("REMOT", 2), ("TLS_CRT", 2), ("LOGINS", 2), ("PORT", 0), ("ID", 0), ("TLS_CA", 0)]
+    {
+        let mut command = ringlog();
+        command.args(["serve", "--check", "--data-dir"]).arg(dir.path());
+        let output = command.env(format!("RINGLOG_{name}"), "x").output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{name}: {output:?}");
+    }
+}

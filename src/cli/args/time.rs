@@ -100,8 +100,10 @@ fn number(text: &str) -> Result<TimeArg, String> {
             (ms, Some(format!("{text} is read as seconds since 1970: {}", show(ms))))
         }
         _ if number > LAST_MS => {
-            let note = "is read as milliseconds since 1970, which is after the year 9999";
-            (number, Some(format!("{text} {note}")))
+            return Err(format!(
+                "{text} milliseconds are after the year 9999: give seconds or milliseconds, and no \
+                 smaller unit"
+            ));
         }
         _ => (number, None),
     };
@@ -289,7 +291,7 @@ mod tests {
             read.note.unwrap_or_default()
         };
         assert!(note("1700000000", true).contains("as seconds since 1970: 2023-11-14T22:13:20"));
-        assert!(note("1700000000000000", true).contains("after the year 9999"));
+        assert!(ms("1700000000000000").is_err_and(|why| why.contains("after the year 9999")));
         assert!(note("2023-11-14T22:13", false).contains("as UTC: 2023-11-14T22:13:00"));
         assert!(note("2023-11-14", false).contains("as UTC"));
         for plain in ["1700000000000", "2023-11-14T22:13Z", "2023-11-14T22:13+01:00", "-1h"] {
