@@ -105,7 +105,7 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
         let reset = GroupReset { args: &args.reset, name, group, coordinator };
         return reset.run(target, args.json);
     }
-    let mut groups = Vec::new();
+    let (mut groups, mut listing) = (Vec::new(), Code::NONE);
     let mut named = args.group.as_deref();
     // The other commands have a subcommand `list`. A group of that name has priority.
     if named == Some("list") && !args.delete && describe(&mut coordinator, "list")?.is_none() {
@@ -117,11 +117,7 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
         Some(name) => groups.push(describe(&mut coordinator, name)?.ok_or_else(|| unknown(name))?),
         None => {
             let response = coordinator.ask(ListGroupsRequest::default())?;
-            if response.error_code != Code::NONE {
-                eprint_line(
-                    "warning: some groups are not served and not listed; the server's log says why",
-                );
-            }
+            listing = response.error_code;
             if response.groups.is_empty() {
                 args.server.note_filtered("groups");
             }
@@ -139,13 +135,23 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
         .for_each(|one| one.protocol = "consumer");
     match &groups[..] {
         all if args.json => all.iter().try_for_each(|one| print_line(&serde_json::to_string(one)?)),
+        [] if listing != Code::NONE => Ok(()),
         [] => {
             eprint_line("no groups; `ringlog consume TOPIC --group NAME` makes one");
             Ok(())
         }
         [one] if named.is_some() => print_line(&details(one)),
         all => print_line(&overview(all)),
+    }?;
+    check_complete(listing, "groups")
+}
+
+/// Fails if the error code of a listing says that it lacks some `items`.
+fn check_complete(listing: Code, items: &str) -> Result<(), Failure> {
+    if listing == Code::NONE {
+        return Ok(());
     }
+    Err(Failure(format!("some {items} are not served and not listed; the server's log says why")))
 }
 
 fn unknown(name: &str) -> Failure {

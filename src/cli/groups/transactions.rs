@@ -11,6 +11,7 @@ use ringlog_kafka::messages::{
 use ringlog_kafka::stored::TransactionStatus;
 use serde::Serialize;
 
+use super::check_complete;
 use super::hanging::{PartitionTransaction, open_in_partitions};
 use super::shown;
 use crate::cli::Failure;
@@ -90,14 +91,15 @@ impl TransactionJson {
 pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(), Failure> {
     // A transaction hangs only if it was open both before and after the coordinator's answer.
     let mut hanging = open_in_partitions(coordinator.client())?;
-    let open = known(coordinator)?;
+    let (open, listing) = known(coordinator)?;
     hanging.retain(|part| !open.iter().any(|one| one.includes(part)));
     if !hanging.is_empty() {
         hanging = &hanging & &open_in_partitions(coordinator.client())?;
     }
     if json {
         let mut all = open.into_iter().chain(hanging.into_iter().map(Into::into));
-        return all.try_for_each(|one| print_line(&serde_json::to_string(&one)?));
+        all.try_for_each(|one| print_line(&serde_json::to_string(&one)?))?;
+        return check_complete(listing, "transactions");
     }
     if !open.is_empty() {
         print_line(&overview(&open))?;
@@ -109,22 +111,17 @@ pub(super) fn run(coordinator: &mut CoordinatorClient, json: bool) -> Result<(),
              `kafka-transactions.sh abort` ends it. One whose id you may not describe looks \
              the same",
         );
-    } else if open.is_empty() {
+    } else if open.is_empty() && listing == Code::NONE {
         eprint_line("no open transactions");
     }
-    Ok(())
+    check_complete(listing, "transactions")
 }
 
-/// The open transactions that the coordinator lists, oldest first.
-fn known(coordinator: &mut CoordinatorClient) -> Result<Vec<TransactionJson>, Failure> {
+/// The open transactions that the coordinator lists, oldest first, and the list's error code.
+fn known(coordinator: &mut CoordinatorClient) -> Result<(Vec<TransactionJson>, Code), Failure> {
     let states = OPEN.map(|status| status.name().to_owned());
     let request = ListTransactionsRequest { state_filters: states.to_vec(), ..Default::default() };
     let listed = coordinator.ask(request)?;
-    if listed.error_code != Code::NONE {
-        eprint_line(
-            "warning: some transactions are not served and not listed; the server's log says why",
-        );
-    }
     let mut open: Vec<TransactionJson> = Vec::new();
     for chunk in listed.transaction_states.chunks(IDS_PER_REQUEST) {
         let transactional_ids = chunk.iter().map(|one| one.transactional_id.clone()).collect();
@@ -136,7 +133,7 @@ fn known(coordinator: &mut CoordinatorClient) -> Result<Vec<TransactionJson>, Fa
         );
     }
     open.sort_by_key(|one| one.start_timestamp);
-    Ok(open)
+    Ok((open, listed.error_code))
 }
 
 fn hanging_overview(hanging: &BTreeSet<PartitionTransaction>) -> String {

@@ -6,9 +6,10 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::partition_of;
 
-use super::{OFFSETS, commit, fetch, remove_own_files, restarted, run};
+use super::{OFFSETS, commit, fetch, remove_own_files, restarted, run_command};
 use crate::kafka::Served;
 use crate::support::kafka::frame;
+use crate::support::process::ringlog;
 
 const COORDINATOR_NOT_AVAILABLE: Code = Code(15);
 
@@ -57,8 +58,8 @@ fn a_missing_partition_stops_only_its_own_groups() {
                 assert_eq!(results, (Ok(1), Code::NONE));
             }
         }
-        let listed = run(&served, &["groups"], b"");
-        assert!(listed.contains("group-") && listed.contains("not listed"), "{listed}");
+        let (is_ok, listed) = run_command(&served, ringlog(&["groups"]), b"");
+        assert!(!is_ok && listed.contains("group-") && listed.contains("not listed"), "{listed}");
     }
 }
 
