@@ -134,7 +134,9 @@ questions() { # FOLDER
 # Writes all records that ringlog has, and its offsets for timestamps, to a folder.
 ours() { # FOLDER
   mkdir -p "$1"
-  for topic in "${topics[@]}"; do "$ringlog" consume "$topic" --json "${to[@]}" >"$1/$topic.json"; done
+  for topic in "${topics[@]}"; do
+    "$ringlog" consume "$topic" --isolation read_uncommitted --json "${to[@]}" >"$1/$topic.json"
+  done
   questions "$1"
   "$ours_helper" answers "$address" "$1/questions" >"$1/offsets"
 }

@@ -245,7 +245,8 @@ def crashed(program: str, home: Path, io: str) -> dict[str, str]:
         wait_until(lambda: "Prepare" not in server.run("groups --transactions --json"))
         assert wanted == server.transcript("consume journaled --json")
         wanted += server.transcript(
-            "consume paid --json", "consume paid --isolation read_committed --json",
+            "consume paid --isolation read_uncommitted --json",
+            "consume paid --isolation read_committed --json",
             "user list --json", "acl list --json")
         server.kill()
     return {".txt": wanted}

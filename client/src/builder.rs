@@ -256,8 +256,8 @@ impl<C> ConsumerBuilder<C> {
 
     /// Kafka's `isolation.level`, for logs with [transactions](crate#transactions).
     ///
-    /// By default all records are read. With [`Isolation::ReadCommitted`], the consumer omits
-    /// aborted records and stops at the first open transaction.
+    /// By default, the consumer omits aborted records and stops at the first open transaction. With
+    /// [`Isolation::ReadUncommitted`] it reads all records.
     pub fn isolation(mut self, level: Isolation) -> Self {
         self.config.isolation = level;
         self

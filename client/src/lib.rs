@@ -64,7 +64,8 @@
 //!
 //! A producer with a [`transactional_id`](ProducerBuilder::transactional_id) writes to the
 //! partitions of its topic atomically. A transaction begins with its first record, and ends with
-//! `commit` or `abort`. Consumers with [`Isolation::ReadCommitted`] get all of its records or none.
+//! `commit` or `abort`. Consumers get all of its records or none, unless they ask for
+//! [`Isolation::ReadUncommitted`].
 //!
 //! ```no_run
 //! # fn main() -> ringlog_client::Result<()> {

@@ -41,7 +41,7 @@ pub struct StatsArgs {
 pub fn run(args: &StatsArgs) -> Result<(), Failure> {
     let client = args.server.connect()?;
     if args.watch.is_some() {
-        exit_on_hangup(|| ())?;
+        exit_on_hangup()?;
     }
     let mut before: Option<(Instant, Stats)> = None;
     // Scripts look for a counter's row also while it is 0.

@@ -241,8 +241,7 @@ fn with_open_transaction(site: &Site, id: &str) -> (Server, Producer) {
 fn consume_says_when_an_open_transaction_holds_records_back() {
     let site = Site::new();
     let (server, mut open) = with_open_transaction(&site, "one");
-    let consume =
-        |flags| succeeds(&server, &format!("consume t --isolation=read_committed{flags}"));
+    let consume = |flags| succeeds(&server, &format!("consume t{flags}"));
     for (flags, offsets) in [("", "1 to 3"), (" --until=3", "1 to 2"), (" --until=9", "1 to 3")] {
         let (out, error) = consume(flags);
         assert_eq!(out, "p1\n");
@@ -257,11 +256,26 @@ fn consume_says_when_an_open_transaction_holds_records_back() {
 }
 
 #[test]
+fn by_default_no_reader_gets_an_aborted_record_and_a_group_passes_it() {
+    let site = Site::new();
+    let (server, mut open) = with_open_transaction(&site, "one");
+    let lag = || succeeds(&server, "groups g --json").0.parse::<serde_json::Value>().unwrap();
+    assert_eq!(succeeds(&server, "consume t --group=g").0, "p1\n");
+    assert_eq!(lag()["lag"], 3);
+    open.abort().unwrap();
+    assert_committed(&server, "p1 p2");
+    assert_eq!(succeeds(&server, "consume t --group=g").0, "p2\n");
+    assert_eq!(lag()["lag"], 0);
+    let client = Client::connect(&server.addresses[0]).unwrap();
+    assert_eq!(client.consumer("t").stop_at_end().open().unwrap().count(), 2);
+}
+
+#[test]
 fn consume_may_start_between_the_last_stable_offset_and_the_end() {
     let site = Site::new();
     let (server, mut open) = with_open_transaction(&site, "one");
     let consume = |flag| succeeds(&server, &format!("consume t --isolation=read_committed {flag}"));
-    assert_eq!(succeeds(&server, "consume t --group=g --count=2").0, "p1\na1\n");
+    assert_eq!(succeeds(&server, "consume t --isolation=read_uncommitted -gg -c2").0, "p1\na1\n");
     for flag in ["--offset=2", "--offset=4", "--group=g"] {
         assert_eq!(consume(flag).0, "", "{flag}");
     }

@@ -139,8 +139,8 @@ fn a_transaction_that_is_open_in_a_copy_is_hidden_after_the_restore_until_it_is_
     follow("## Restore", &data, &backup);
 
     let server = serve(&data);
-    assert_eq!(ask(&server, "consume t", None), "a1\nb1\n");
-    assert_eq!(ask(&server, "consume t --isolation read_committed", None), "a1\n");
+    assert_eq!(ask(&server, "consume t --isolation read_uncommitted", None), "a1\nb1\n");
+    assert_eq!(ask(&server, "consume t", None), "a1\n");
     assert!(ask(&server, "groups --transactions", None).contains("loader"));
     commit(&server, "loader", "c1");
     assert_committed(&server, "a1 c1");

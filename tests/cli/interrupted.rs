@@ -14,7 +14,7 @@ use crate::support::confine::with_default_signal;
 use crate::support::wait::wait_until;
 
 const SIGINT: i32 = 2;
-const SIGTERM: i32 = 15;
+pub const SIGTERM: i32 = 15;
 
 fn spawn(server: &TempServer, args: &[&str]) -> Child {
     let mut command = server.command(args);
@@ -23,7 +23,7 @@ fn spawn(server: &TempServer, args: &[&str]) -> Child {
     command.spawn().expect("runs")
 }
 
-fn signal(child: &Child, number: i32) {
+pub fn signal(child: &Child, number: i32) {
     let args = [format!("-{number}"), child.id().to_string()];
     assert!(Command::new("kill").args(args).status().expect("runs").success());
 }

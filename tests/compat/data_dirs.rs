@@ -63,7 +63,11 @@ pub fn compare(server: &Server, wanted: &str, appended: bool) {
         if appended && (command.contains("--time latest") || command.contains("--epoch")) {
             continue;
         }
-        let args: Vec<&str> = command.split(' ').collect();
+        let mut args: Vec<&str> = command.split(' ').collect();
+        // That was the default when these transcripts were recorded.
+        if args[0] == "consume" && !args.contains(&"--isolation") {
+            args.push("--isolation=read_uncommitted");
+        }
         let told = server.ok(&args);
         let mut new = told.lines().map(|line| serde_json::from_str(line).expect("JSON"));
         for line in old.lines() {

@@ -105,13 +105,13 @@ impl ConsumerBuilder<Client> {
 impl Consumer {
     /// A zero-copy alternative to `recv` for `ringlog consume`; the two must not be mixed.
     ///
-    /// Waits up to `time` for a fetch response, and passes each partition and record in it to
-    /// `visit`, which returns false to leave the record unread. Returns the new positions of the
-    /// fetched partitions, or `None` at the end.
+    /// Waits up to `time` for a fetch response, and passes each record in it to `visit`, with its
+    /// partition and leader epoch. That returns false to leave the record unread. Returns the new
+    /// positions of the fetched partitions, or `None` at the end.
     pub fn visit_within(
         &mut self,
         time: Duration,
-        mut visit: impl FnMut(u32, &Record<'_>) -> bool,
+        mut visit: impl FnMut(u32, &Record<'_>, i32) -> bool,
     ) -> Result<Option<Vec<Position>>> {
         let RecordSource::Standalone(reader) = &mut self.reader else {
             let text = "a consumer in a group reads with `recv`".to_owned();

@@ -69,7 +69,7 @@ impl<N: Net> RecordQueue<N> {
     /// The next record; `None` at the end, if the consumer stops there.
     pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<ConsumerRecord>>> {
         if self.ready.is_empty() {
-            let no_visitor = None::<&mut fn(u32, &Record<'_>) -> bool>;
+            let no_visitor = None::<&mut fn(u32, &Record<'_>, i32) -> bool>;
             let Some(output) = ready!(self.poll_task(cx, no_visitor))? else {
                 return Poll::Ready(Ok(None));
             };
@@ -83,7 +83,7 @@ impl<N: Net> RecordQueue<N> {
     pub fn poll_visit(
         &mut self,
         cx: &mut Context<'_>,
-        visit: &mut impl FnMut(u32, &Record<'_>) -> bool,
+        visit: &mut impl FnMut(u32, &Record<'_>, i32) -> bool,
     ) -> Poll<Result<Option<Vec<Position>>>> {
         let moved = ready!(self.poll_task(cx, Some(visit)))?.map(|output| output.positions);
         moved.iter().flatten().for_each(|position| self.advance(*position));
@@ -93,7 +93,7 @@ impl<N: Net> RecordQueue<N> {
     fn poll_task(
         &mut self,
         cx: &mut Context<'_>,
-        mut visit: Option<&mut impl FnMut(u32, &Record<'_>) -> bool>,
+        mut visit: Option<&mut impl FnMut(u32, &Record<'_>, i32) -> bool>,
     ) -> Poll<Result<Option<FetchOutput>>> {
         loop {
             if let Some(connecting) = &mut self.connecting {

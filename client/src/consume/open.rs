@@ -45,7 +45,7 @@ impl Default for ConsumerConfig {
             is_scan: false,
             fetch_bytes: 1 << 20,
             skip_damage: false,
-            isolation: Isolation::ReadUncommitted,
+            isolation: Isolation::default(),
             group: None,
             auto_commit: true,
         }

@@ -83,7 +83,7 @@ impl PartitionReader {
         }
         self.is_confirmed = true;
         if is_first {
-            self.cursor.check_progress(part)?;
+            self.cursor.check_progress(part, self.end)?;
         }
         self.cursor.can_deliver(part)
     }
@@ -109,13 +109,13 @@ impl PartitionReader {
         &mut self,
         decoder: &mut Decoder,
         mut part: PartData<'_>,
-        visit: &mut impl FnMut(u32, &Record<'_>) -> bool,
+        visit: &mut impl FnMut(u32, &Record<'_>, i32) -> bool,
     ) -> Result<(), Cause> {
         let partition = self.cursor.partition();
         let (mut consumed, mut is_stopped) = ((self.cursor.position(), self.cursor.epoch()), false);
         loop {
             let has_more = self.step(decoder, &mut part, |record, epoch| {
-                is_stopped = is_stopped || !visit(partition, record);
+                is_stopped = is_stopped || !visit(partition, record, epoch);
                 if !is_stopped {
                     consumed = (record.offset + 1, epoch);
                 }

@@ -153,7 +153,7 @@ impl<N: Net> FetchTask<N> {
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
-        mut visit: Option<&mut impl FnMut(u32, &Record<'_>) -> bool>,
+        mut visit: Option<&mut impl FnMut(u32, &Record<'_>, i32) -> bool>,
     ) -> Poll<Result<Option<FetchOutput>, Error>> {
         loop {
             let records = self.decode();
@@ -302,7 +302,7 @@ impl<N: Net> FetchTask<N> {
         cx: &mut Context<'_>,
         at: usize,
         answer: &Answer,
-        visit: Option<&mut impl FnMut(u32, &Record<'_>) -> bool>,
+        visit: Option<&mut impl FnMut(u32, &Record<'_>, i32) -> bool>,
     ) -> Result<(), Cause> {
         match (answer.api, self.sources[at].link.check(answer)?, visit) {
             (Api::Aborted, error, _) => self.take_aborted(at, error),
@@ -399,7 +399,7 @@ impl<N: Net> FetchTask<N> {
         &mut self,
         cx: &mut Context<'_>,
         at: usize,
-        visit: &mut impl FnMut(u32, &Record<'_>) -> bool,
+        visit: &mut impl FnMut(u32, &Record<'_>, i32) -> bool,
     ) -> Result<(), Cause> {
         let mut parts = Vec::new();
         self.accept_fetch(at, |number, index, part| {

@@ -74,8 +74,13 @@ impl LogCursor {
         self.transactions = TransactionFilter::from(offset);
     }
 
-    /// Checks by the batch headers that a response lets the consumer advance.
-    pub(crate) fn check_progress(&mut self, part: &PartData<'_>) -> Result<(), Cause> {
+    /// Checks by the batch headers that a response lets the consumer advance. `scan_end` is where
+    /// it stops, if anywhere; no transaction was open before that.
+    pub(crate) fn check_progress(
+        &mut self,
+        part: &PartData<'_>,
+        scan_end: Option<i64>,
+    ) -> Result<(), Cause> {
         let end = part.head.high_watermark;
         let walked = Decoder::walk(part.bytes, end).map_err(|what| self.error_here(&what))?;
         if walked.batches == 0 && walked.cut {
@@ -84,8 +89,9 @@ impl LogCursor {
         if walked.batches > 0 && walked.next <= self.position {
             return Err(self.error_here("the server sent only batches before this offset"));
         }
-        let all = self.rules.isolation == Isolation::ReadUncommitted;
-        self.empty_responses = match walked.batches == 0 && all && self.position < end {
+        let is_readable = self.rules.isolation == Isolation::ReadUncommitted
+            || scan_end.is_some_and(|end| self.position < end);
+        self.empty_responses = match walked.batches == 0 && is_readable && self.position < end {
             true => self.empty_responses + 1,
             false => 0,
         };
@@ -207,4 +213,25 @@ fn late_abort_message(late: &Unlisted) -> String {
          transactions: to rebuild it, stop the server and run `ringlog index-rebuild --all` on \
          the partition's directory"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use ringlog_wire::protocol::fetch::PartHead;
+    use ringlog_wire::types::Handle;
+
+    use super::*;
+
+    #[test]
+    fn a_scan_of_committed_records_does_not_ask_a_silent_server_for_ever() {
+        let head = PartHead { handle: Handle(1), error: 0, start: 0, high_watermark: 5, len: 0 };
+        let rules = CursorOptions { isolation: Isolation::ReadCommitted, skip_damage: false };
+        let gives_up = |scan_end| {
+            let (mut cursor, empty) =
+                (LogCursor::new("t", 0, 0, rules), PartData { head, bytes: &[] });
+            (0..=EMPTY_RESPONSES_MAX).any(|_| cursor.check_progress(&empty, scan_end).is_err())
+        };
+        assert!(gives_up(Some(5)));
+        assert!(!gives_up(None), "an open transaction may hold the records back");
+    }
 }

@@ -24,6 +24,10 @@ impl ReadBound {
         ReadBound { anchor, back: 0 }
     }
 
+    pub(super) fn is_latest(&self) -> bool {
+        *self == ReadBound::at(Start::Latest)
+    }
+
     /// `beginning` and `end` are kcat's words, `start` is rpk's.
     fn parse(text: &str) -> Result<ReadBound, String> {
         let bound = match (text, text.parse::<i64>()) {

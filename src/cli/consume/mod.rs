@@ -3,6 +3,7 @@
 //! This file has the flags and the exit messages; [`reader`] has the main loop.
 
 mod bounds;
+mod delivery;
 mod progress;
 mod reader;
 mod template;
@@ -16,6 +17,7 @@ use ringlog_client::internals::Backoff;
 use ringlog_client::{Error, ErrorKind, Isolation};
 
 use self::bounds::PartitionBounds;
+use self::delivery::Delivery;
 use self::progress::ReadProgress;
 use self::reader::{ReadError, TopicReader};
 use self::template::RecordTemplate;
@@ -50,10 +52,11 @@ An offline partition is left out: standard error says why, and the exit code is
 the server is unreachable, the command to resume with is printed.
 
 With --group, concurrent commands share the partitions, also with Kafka's
-consumers. Records count as read once written to standard output, and are
-committed every second and on exit, so kill -9 repeats some. A pipe to `head`
-discards committed records: use --count instead. The command waits 8 seconds for
-a server restart, and 5 minutes for a standby's takeover.
+consumers. A record counts as read once the reader of a pipe has taken it, or a
+file has it on the disk. It is committed within a second or on exit, so kill -9
+repeats some. If the reader exits early, as `head` does, the group keeps the
+rest and the exit code is 1: use --count instead. The command waits 8 seconds
+for a server restart, and 5 minutes for a standby's takeover.
 
 The tokens of --format, which adds no newline:
   %t  topic      %k      key       %K      its length, -1 for null
@@ -109,9 +112,9 @@ pub struct ConsumeArgs {
     /// Skip records that are corrupt on disk, and print their offsets to standard error.
     #[arg(long)]
     skip_damage: bool,
-    /// read_uncommitted prints the records of all transactions. read_committed omits aborted ones,
-    /// and the log then ends before its oldest open transaction, at the last stable offset.
-    #[arg(long, default_value = "read_uncommitted", value_name = "LEVEL",
+    /// read_committed omits aborted transactions, and the log then ends before its oldest open one,
+    /// at the last stable offset. read_uncommitted prints the records of all transactions.
+    #[arg(long, default_value = "read_committed", value_name = "LEVEL",
           value_parser = isolation)]
     isolation: Isolation,
     /// Print one line of JSON for each record.
@@ -159,7 +162,7 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
         left: args.count.unwrap_or(u64::MAX),
         offline: selected.offline,
         progress: progress.clone(),
-        member: None,
+        delivery: None,
         // A group picks up added partitions by rebalancing.
         next_partition: (args.partition.is_none() && args.group.is_none())
             .then_some(selected.count),
@@ -176,7 +179,7 @@ pub fn run(args: &ConsumeArgs) -> Result<(), Failure> {
         move || format!("ended.{}", hint())
     });
     if args.follow {
-        exit_on_hangup(|| ())?;
+        exit_on_hangup()?;
     }
     let read = reader.read(&selected.served);
     reader.out.finish()?;
@@ -208,11 +211,9 @@ impl ConsumeArgs {
         let client = self.server.connect_patiently()?;
         let member = client.and_then(|client| client.group_member(&self.topic, group));
         let member = Arc::new(member.map_err(|error| self.member_failed(error))?);
-        reader.member = Some(Arc::clone(&member));
-        if self.follow {
-            let member = Arc::clone(&member);
-            exit_on_hangup(move || drop(member.leave()))?;
-        }
+        let delivery = Delivery::start(&mut reader.out, Arc::clone(&member))?;
+        reader.delivery = Some(Arc::clone(&delivery));
+        let mut has_arrived = true;
         let read = loop {
             let joined = member.join().map_err(|error| self.member_failed(error))?;
             let Some(assignment) = joined else { break Ok(()) };
@@ -227,6 +228,7 @@ impl ConsumeArgs {
             selected.narrow(&assignment.partitions);
             (reader.topic_id, reader.offline) = (selected.topic_id, selected.offline);
             let read = reader.read(&selected.served);
+            has_arrived = delivery.settle(&reader.out)?;
             if read.is_err() || reader.is_done() || !member.must_rejoin() {
                 break read;
             }
@@ -249,6 +251,12 @@ impl ConsumeArgs {
         }
         if interrupt::is_requested() {
             return Err(Failure(format!("stopped. {HINT}")));
+        }
+        if !has_arrived {
+            return Err(Failure(format!(
+                "the reader of standard output has exited early, so group {group:?} keeps the \
+                 records that it may have missed. To take only some, use --count"
+            )));
         }
         reader.offline.end()
     }

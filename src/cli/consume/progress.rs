@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ringlog_client::Position;
 
-use crate::cli::output::resume_hint;
+use crate::cli::output::{is_hung_up, resume_hint};
 
 /// For each partition, the next offset and the leader epoch of the record before it.
 pub(super) type Positions = BTreeMap<u32, (i64, i32)>;
@@ -57,10 +57,11 @@ impl ReadProgress {
         state.left = left;
     }
 
-    /// The sentence that says how to resume; empty if nothing was read.
+    /// The sentence that says how to resume; empty if nothing was read. A reader that has gone may
+    /// have left printed records unread, which these positions would skip.
     pub(super) fn resume_hint(&self, is_single: bool, has_count: bool, has_epoch: bool) -> String {
         let state = self.lock();
-        if !state.is_confirmed {
+        if !state.is_confirmed || is_hung_up() {
             return String::new();
         }
         let mut with = Vec::new();

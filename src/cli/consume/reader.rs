@@ -10,11 +10,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use ringlog_client::blocking::{Client, Consumer};
-use ringlog_client::internals::{Cause, GroupMember, METADATA_MAX_AGE};
+use ringlog_client::internals::{Cause, METADATA_MAX_AGE};
 use ringlog_client::{Error, ErrorKind, Isolation, Position, Start};
 
 use super::ConsumeArgs;
 use super::bounds::{PartitionBounds, ReadBound};
+use super::delivery::Delivery;
 use super::progress::ReadProgress;
 use crate::cli::connection::failed;
 use crate::cli::connection::partitions::OfflinePartitions;
@@ -64,7 +65,8 @@ pub(super) struct TopicReader<'a> {
     pub(super) left: u64,
     pub(super) offline: OfflinePartitions,
     pub(super) progress: ReadProgress,
-    pub(super) member: Option<Arc<GroupMember>>,
+    /// Set with `--group`.
+    pub(super) delivery: Option<Arc<Delivery>>,
     /// The number that the next added partition will have; `None` if those are not read.
     pub(super) next_partition: Option<u32>,
     /// The time and offset at which each partition last came back online.
@@ -72,13 +74,14 @@ pub(super) struct TopicReader<'a> {
 }
 
 impl TopicReader<'_> {
-    /// True after `--count` records, a signal, or a failed write.
+    /// True after `--count` records, a signal, or a failure of standard output.
     pub(super) fn is_done(&self) -> bool {
-        self.left == 0 || self.out.is_closed() || interrupt::is_requested()
+        let is_broken = self.delivery.as_deref().is_some_and(Delivery::is_broken);
+        self.left == 0 || self.out.is_closed() || is_broken || interrupt::is_requested()
     }
 
     fn must_stop(&self) -> bool {
-        self.is_done() || self.member.as_deref().is_some_and(GroupMember::must_rejoin)
+        self.is_done() || self.delivery.as_deref().is_some_and(Delivery::must_rejoin)
     }
 
     pub(super) fn read(&mut self, partitions: &[u32]) -> Result<(), ReadError> {
@@ -114,8 +117,10 @@ impl TopicReader<'_> {
             return BTreeMap::new();
         }
         let end = |partition| {
-            let until = self.offset_of(partition, self.until.of(partition)).ok()?;
-            Some((partition, until.min(self.high_watermark(partition).ok()?)))
+            let (until, end) = (self.until.of(partition), self.high_watermark(partition).ok()?);
+            let until =
+                if until.is_latest() { end } else { self.offset_of(partition, until).ok()? };
+            Some((partition, until.min(end)))
         };
         partitions.iter().copied().filter_map(end).collect()
     }
@@ -196,7 +201,7 @@ impl TopicReader<'_> {
             {
                 known.insert(partition, (self.offset_of(partition, bound)?, epoch.unwrap_or(-1)));
             }
-            if until.anchor != Start::Latest || until.back > 0 {
+            if !until.is_latest() {
                 builder = builder.partition_until(partition, self.offset_of(partition, until)?);
             }
             if let Some(&(offset, epoch)) = known.get(&partition) {
@@ -220,11 +225,13 @@ impl TopicReader<'_> {
                 }
             }
             self.progress.start_at(partition, (offset, last_epoch));
-            // The partition's next reader would count back from a later end, and skip records.
-            if let Some(member) = &self.member
-                && self.start.of(partition).back > 0
+            // The partition's next reader would count back from a later end or time, and skip
+            // records.
+            let start = self.start.of(partition);
+            if let Some(delivery) = &self.delivery
+                && (start.back > 0 || matches!(start.anchor, Start::Time(_)))
             {
-                member.mark([Position { partition, offset, epoch: last_epoch }]);
+                delivery.reached(&self.out, &[Position { partition, offset, epoch: last_epoch }]);
             }
         }
         Ok(Some(consumer))
@@ -250,8 +257,8 @@ impl TopicReader<'_> {
     fn print(&mut self, consumer: &mut Consumer) -> Result<bool, Error> {
         let ConsumeArgs { topic, json: is_json, format, key_separator, .. } = self.args;
         let template = format.as_ref().or(key_separator.as_ref());
-        let (out, left) = (&mut self.out, &mut self.left);
-        let moved = consumer.visit_within(POLL_INTERVAL, |partition, record| {
+        let (out, left, delivery) = (&mut self.out, &mut self.left, self.delivery.as_deref());
+        let moved = consumer.visit_within(POLL_INTERVAL, |partition, record, epoch| {
             if *left == 0 || out.is_closed() {
                 return false;
             }
@@ -264,6 +271,10 @@ impl TopicReader<'_> {
                 }
                 None => out.line(record.value.unwrap_or_default()),
             }
+            if let Some(delivery) = delivery {
+                let next = Position { partition, offset: record.offset + 1, epoch };
+                delivery.record_printed(out, next, *left == 0);
+            }
             true
         });
         self.out.flush();
@@ -275,12 +286,12 @@ impl TopicReader<'_> {
         }
         let moved = moved?;
         let has_more = moved.is_some();
-        // Only records that reached standard output count as read.
+        // Only records that reached standard output count as printed.
         if !self.out.is_closed() {
             let mut positions = moved.unwrap_or_else(|| consumer.positions());
             self.progress.printed(&mut positions, self.left);
-            if let Some(member) = &self.member {
-                member.mark(positions);
+            if let Some(delivery) = &self.delivery {
+                delivery.reached(&self.out, &positions);
             }
         }
         Ok(has_more)

@@ -10,11 +10,13 @@ pub mod resume_hint;
 use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::os::fd::AsFd;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use self::controls::{EscapingFormatter, escape_controls};
 use super::Failure;
 use crate::format::record::Record;
-use crate::io::process::hangup;
+use crate::io::process::hangup::{self, PeerState};
 
 /// Large, because the output may be gigabytes.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -22,9 +24,28 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// Buffered standard output. The first error is deferred to [`StdoutWriter::finish`], so loops
 /// need not check for it.
 pub struct StdoutWriter {
-    to: BufWriter<File>,
+    to: BufWriter<CountedFile>,
     error: Option<io::Error>,
     is_terminal: bool,
+}
+
+/// A file that counts the bytes which the kernel has accepted.
+struct CountedFile {
+    file: File,
+    written_bytes: Arc<AtomicU64>,
+    write_bytes_max: usize,
+}
+
+impl Write for CountedFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let len = self.file.write(&bytes[..bytes.len().min(self.write_bytes_max)])?;
+        self.written_bytes.fetch_add(len as u64, Ordering::SeqCst);
+        Ok(len)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 impl StdoutWriter {
@@ -33,11 +54,27 @@ impl StdoutWriter {
         let descriptor = io::stdout().as_fd().try_clone_to_owned();
         let file = File::from(descriptor.map_err(|e| Failure(format!("standard output: {e}")))?);
         let is_terminal = file.is_terminal();
+        let file = CountedFile { file, written_bytes: Arc::default(), write_bytes_max: usize::MAX };
         Ok(StdoutWriter {
             to: BufWriter::with_capacity(BUFFER_BYTES, file),
             error: None,
             is_terminal,
         })
+    }
+
+    /// Limits the size of each `write`.
+    pub fn limit_writes(&mut self, bytes_max: usize) {
+        self.to.get_mut().write_bytes_max = bytes_max;
+    }
+
+    /// The number of bytes that the kernel has accepted, for another thread.
+    pub fn written_bytes(&self) -> Arc<AtomicU64> {
+        Arc::clone(&self.to.get_ref().written_bytes)
+    }
+
+    /// The number of bytes that are written or buffered.
+    pub fn printed_bytes(&self) -> u64 {
+        self.to.get_ref().written_bytes.load(Ordering::SeqCst) + self.to.buffer().len() as u64
     }
 
     pub fn bytes(&mut self, bytes: &[u8]) {
@@ -101,13 +138,17 @@ impl StdoutWriter {
     }
 }
 
-/// Runs `before` and exits with code 0 as soon as standard output loses its reader. Commands that
-/// print until interrupted need this: their next `write`, and so `EPIPE`, may be hours away.
-pub fn exit_on_hangup(before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
+/// True if standard output is a pipe, socket or terminal whose other end is closed.
+pub fn is_hung_up() -> bool {
+    hangup::state(io::stdout().as_fd()) != PeerState::Open
+}
+
+/// Exits with code 0 as soon as standard output loses its reader. Commands that print
+/// until interrupted need this: their next `write`, and so `EPIPE`, may be hours away.
+pub fn exit_on_hangup() -> Result<(), Failure> {
     let watched = io::stdout().as_fd().try_clone_to_owned()?;
     std::thread::Builder::new().name("reader".to_owned()).spawn(move || {
         if hangup::wait(watched.as_fd()).is_ok() {
-            before();
             std::process::exit(0);
         }
     })?;

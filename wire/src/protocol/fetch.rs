@@ -28,12 +28,12 @@ const _: () = assert!(16 + u16::MAX as usize * PART <= CONTROL_BYTES_MAX as usiz
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
     /// The consumer gets all records.
-    #[default]
     ReadUncommitted,
     /// The consumer gets only committed records below the last stable offset.
     ///
     /// The server stops at that offset, and the client drops aborted records: see
     /// [`super::aborted`].
+    #[default]
     ReadCommitted,
 }
 
