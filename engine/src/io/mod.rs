@@ -113,6 +113,13 @@ pub trait Io: HostCalls {
         }
     }
 
+    /// Sends a few last bytes at once, if the socket's buffer has space. Not for the hot path.
+    fn send_before_close(&self, socket: FileId, bytes: &[u8]) {
+        if let Some(socket) = self.socket_fd(socket) {
+            sys::try_send(socket, bytes);
+        }
+    }
+
     fn waker(&self) -> Waker;
 
     fn counters(&self) -> IoCounters;

@@ -404,6 +404,11 @@ pub(crate) fn listen(addr: SocketAddr, nonblocking: bool) -> Result<(OwnedFd, So
     Ok((listener.into(), bound))
 }
 
+/// Sends as much of `bytes` as the socket takes without blocking, which may be nothing.
+pub(crate) fn try_send(socket: RawFd, bytes: &[u8]) {
+    let _ = net::send(borrow(socket), bytes, net::SendFlags::DONTWAIT | net::SendFlags::NOSIGNAL);
+}
+
 pub(crate) fn shutdown(socket: RawFd) -> Result<(), Errno> {
     net::shutdown(borrow(socket), net::Shutdown::Both).map_err(errno_of)
 }

@@ -51,8 +51,8 @@ impl Connections {
                     self.close_because(cx, id, "the login thread has exited");
                 }
             }
-            TlsPhase::Failed if is_idle => self.close(cx, id),
-            TlsPhase::Failed | TlsPhase::Away | TlsPhase::Established => {}
+            TlsPhase::Ended if is_idle => self.close(cx, id),
+            TlsPhase::Ended | TlsPhase::Away | TlsPhase::Established => {}
         }
     }
 

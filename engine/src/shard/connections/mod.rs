@@ -337,6 +337,9 @@ impl Connections {
             RequestState::Task(task) => Some(*task),
             _ => None,
         }));
+        if is_first && let Some(alert) = connection.transport_mut().take_last_alert() {
+            cx.events.io().send_before_close(socket, &alert);
+        }
         if connection.transport().is_idle() {
             self.remove(id);
             cx.events.submit(Op::Close { file: socket }, Label::Ignore);

@@ -195,8 +195,11 @@ impl Connections {
         }
         match intake {
             Some(Intake::Receive(op)) => cx.events.submit(op, Label::Receive(id)),
-            Some(Intake::Decrypted { bytes }) => {
+            Some(Intake::Decrypted { bytes, has_flight }) => {
                 cx.work.charge(cost::cipher(bytes));
+                if has_flight {
+                    self.schedule_send(id);
+                }
                 return true;
             }
             Some(Intake::Handshake) => self.continue_handshake(cx, id),

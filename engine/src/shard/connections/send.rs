@@ -163,7 +163,9 @@ impl Connections {
         }
         if let Some(op) = rest.or_else(|| connection.transport_mut().next_send(cx, id)) {
             cx.events.submit(op, Label::Send(id));
-        } else if connection.is_closing() && connection.transport().is_idle() {
+        } else if connection.is_closing() && connection.transport().is_idle()
+            || connection.transport().has_ended()
+        {
             self.close(cx, id);
             return None;
         }

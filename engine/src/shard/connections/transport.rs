@@ -36,6 +36,8 @@ pub(super) enum Intake {
     /// Bytes that were already received are now in the receive buffer.
     Decrypted {
         bytes: usize,
+        /// TLS has an answer of its own to send.
+        has_flight: bool,
     },
     /// The TLS handshake comes first.
     Handshake,
@@ -106,6 +108,18 @@ impl Transport {
     /// Returns true until the TLS handshake has succeeded.
     pub(super) fn is_handshaking(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| tls.phase() != TlsPhase::Established)
+    }
+
+    /// Returns true if the TLS session can carry no more responses.
+    pub(super) fn has_ended(&self) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.phase() == TlsPhase::Ended)
+    }
+
+    /// Ends a TLS session, and returns its last alert. A send in flight waits for a peer that may
+    /// never read, and the alert cannot overtake it, so then there is none.
+    pub(super) fn take_last_alert(&mut self) -> Option<Vec<u8>> {
+        let alert = self.tls.as_mut()?.finish();
+        (!alert.is_empty() && (!self.is_sending || self.is_reading)).then_some(alert)
     }
 
     /// The common name of the client's verified certificate.
@@ -179,7 +193,9 @@ impl Transport {
                 let (result, after) = (tls.decrypt(&mut window), window.len());
                 self.input.filled(window, after - before);
                 return Some(match result {
-                    Ok(true) => Intake::Decrypted { bytes: after - before },
+                    Ok(true) => {
+                        Intake::Decrypted { bytes: after - before, has_flight: tls.has_flight() }
+                    }
                     Ok(false) => Intake::Ended,
                     Err(why) => Intake::Failed(why),
                 });

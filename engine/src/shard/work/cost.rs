@@ -43,9 +43,9 @@ pub fn copy(bytes: usize) -> u64 {
     bytes as u64 / 4
 }
 
-/// Encrypting or decrypting bytes.
+/// Encrypting or decrypting bytes, with the two copies inside rustls.
 pub fn cipher(bytes: usize) -> u64 {
-    2 * copy(bytes)
+    3 * copy(bytes)
 }
 
 pub fn encrypted_send(bytes: usize) -> u64 {

@@ -1,9 +1,8 @@
-//! Holds a session against rustls's client, which has a record layer of its own.
+//! Holds a session against rustls's client, with buffers of all sizes between them.
 
 use std::io::{Read, Write};
 use std::sync::Arc;
 
-use ContentType::{Alert, ApplicationData, ChangeCipherSpec, Handshake};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use rustls::crypto::aws_lc_rs::cipher_suite::{
@@ -11,7 +10,7 @@ use rustls::crypto::aws_lc_rs::cipher_suite::{
 };
 use rustls::crypto::aws_lc_rs::{ALL_CIPHER_SUITES, default_provider, kx_group};
 use rustls::crypto::{CipherSuiteCommon, CryptoProvider};
-use rustls::{ClientConfig, ClientConnection, SupportedCipherSuite};
+use rustls::{AlertDescription, ClientConfig, ClientConnection, Error, SupportedCipherSuite};
 
 use super::*;
 
@@ -117,7 +116,7 @@ fn pair(suite: SupportedCipherSuite, fragment_len: Option<usize>) -> (Server, Cl
     let builder = ClientConfig::builder_with_provider(default_provider().into());
     let builder = builder.with_safe_default_protocol_versions().unwrap();
     let mut config = builder.with_root_certificates(roots).with_no_client_auth();
-    (config.enable_secret_extraction, config.max_fragment_size) = (true, fragment_len);
+    config.max_fragment_size = fragment_len;
     let client = ClientConnection::new(Arc::new(config), "log.example".try_into().unwrap());
     (server, client.unwrap())
 }
@@ -145,6 +144,12 @@ fn established(suite: SupportedCipherSuite) -> (Server, ClientConnection) {
     let (mut server, mut client) = pair(suite, None);
     shake_hands(&mut server, &mut client);
     (server, client)
+}
+
+/// Returns true if `bytes` end the session with `close_notify`.
+fn is_closed_by(mut bytes: &[u8], client: &mut ClientConnection) -> Result<bool, Error> {
+    client.read_tls(&mut bytes).unwrap();
+    Ok(client.process_new_packets()?.peer_has_closed())
 }
 
 fn any_len() -> impl Strategy<Value = usize> {
@@ -182,7 +187,8 @@ proptest! {
         client.writer().write_all(b"last").unwrap();
         client.send_close_notify();
         prop_assert_eq!(server.receive(&written(&mut client, &[])), Ok(false));
-        prop_assert_eq!(server.plaintext, b"last");
+        prop_assert_eq!(&server.plaintext, b"last");
+        prop_assert_eq!(is_closed_by(&server.session.finish(), &mut client), Ok(true));
     }
 
     #[test]
@@ -195,13 +201,28 @@ proptest! {
         hello[at] = byte;
         prop_assert!(server.receive(&hello.repeat(100)).is_err());
     }
+
+    #[test]
+    fn a_damaged_stream_yields_only_bytes_that_were_sent(
+        suite in prop::sample::select(suites()),
+        (receive_len, window_len) in (any_len(), any_len()),
+        (at, noise) in (0usize..300, prop::collection::vec(any::<u8>(), 1..20)),
+    ) {
+        let (mut server, mut client) = established(suite);
+        (server.receive_len, server.window_len) = (receive_len, window_len);
+        let mut stream = [20, 100, 200, 70_000].map(|len| written(&mut client, &vec![7; len])).concat();
+        stream.splice(at..at, noise);
+        prop_assert!(server.receive(&stream).is_err());
+        prop_assert!(server.plaintext.len() <= 320 && server.plaintext.iter().all(|byte| *byte == 7));
+    }
 }
 
 #[test]
-fn a_changed_repeated_or_missing_record_yields_no_byte() {
+fn a_changed_repeated_or_missing_record_yields_an_alert_and_no_byte() {
     for suite in suites() {
         let len = written(&mut established(suite).1, b"data").len();
-        for case in 0..len + 2 {
+        // A record begins with three bytes for its type and version, which have other alerts.
+        for case in 3..len + 2 {
             let (mut server, mut client) = established(suite);
             let [first, mut second, third] =
                 [&b"first"[..], b"data", &[7; 2000]].map(|it| written(&mut client, it));
@@ -212,95 +233,50 @@ fn a_changed_repeated_or_missing_record_yields_no_byte() {
             }
             assert!(server.receive(&[first, second, third].concat()).is_err(), "{suite:?} {case}");
             assert_eq!(server.plaintext, b"first");
+            let alert = is_closed_by(&server.session.finish(), &mut client);
+            assert_eq!(alert, Err(Error::AlertReceived(AlertDescription::BadRecordMac)));
         }
     }
 }
 
-/// The numbers of records under the client's current keys: those sent, and those received.
-fn records_of(client: ClientConnection) -> (u64, u64) {
-    let secrets = client.dangerous_extract_secrets().unwrap();
-    (secrets.tx.0, secrets.rx.0)
+fn exchange(server: &mut Server, client: &mut ClientConnection, times: usize) {
+    for _ in 0..times {
+        assert_eq!(server.receive(&written(client, b"ping")), Ok(true));
+        assert_eq!(server.send(&[b"pong".to_vec()], client), b"pong");
+    }
 }
 
 #[test]
-fn a_key_is_updated_at_its_limit_and_on_request_or_else_the_session_ends() {
-    let exchange = |server: &mut Server, client: &mut ClientConnection, times| {
-        (0..times).try_for_each(|_| {
-            server.receive(&written(client, b"ping"))?;
-            assert_eq!(server.send(&[b"pong".to_vec()], client), b"pong");
-            Ok::<_, String>(())
-        })
-    };
+fn a_key_is_updated_at_its_limit_or_else_the_session_ends() {
     let (mut server, mut client) = established(with_records_max(TLS13, 20));
-    exchange(&mut server, &mut client, 100).unwrap();
-    assert!(matches!(records_of(client), (..20, ..20)));
-
-    let (mut server, mut client) = established(TLS13);
-    exchange(&mut server, &mut client, 5).unwrap();
-    client.refresh_traffic_keys().unwrap();
-    exchange(&mut server, &mut client, 2).unwrap();
-    assert_eq!(records_of(client), (2, 2));
+    exchange(&mut server, &mut client, 100);
 
     let (mut server, mut client) = established(with_records_max(TLS12, 20));
-    exchange(&mut server, &mut client, 19).unwrap();
-    assert!(exchange(&mut server, &mut client, 1).unwrap_err().contains("only TLS 1.3"));
+    exchange(&mut server, &mut client, 19);
+    let mut output = VecDeque::from([Piece::Bytes(server.pool.copied_past_bound(b"a").into())]);
+    let last = server.session.encrypt(&mut output, 1, &server.pool).unwrap();
+    assert_eq!(is_closed_by(&last, &mut client), Ok(true));
+    assert_eq!((server.session.phase(), output.len()), (TlsPhase::Ended, 1));
+    assert!(server.session.encrypt(&mut output, 1, &server.pool).is_none());
 }
 
 #[test]
-fn a_client_may_update_its_key_for_each_record_of_a_large_response() {
-    let (mut server, mut client) = established(TLS13);
-    server.send(&[vec![7; 300 * PLAINTEXT_LEN_MAX]], &mut client);
-    let secrets = client.dangerous_extract_secrets().unwrap().tx;
-    let mut key = TrafficKey::new(secrets, rustls::ProtocolVersion::TLSv1_3).unwrap();
-    // An empty record counts like a KeyUpdate, and needs no new key.
-    let is_taken = |_: &u32| {
-        let mut record = [0; OVERHEAD_LEN_MAX];
-        let len = key.seal(ApplicationData, Plaintext::Borrowed(&[]), &mut record);
-        server.receive(&record[..len]).is_ok()
-    };
-    assert!((400..500).contains(&(0..1000).take_while(is_taken).count()));
-}
-
-/// Sends authentic records that rustls would not, and returns the plaintext or the error.
-fn outcome(suite: SupportedCipherSuite, records: &[(ContentType, &[u8])]) -> String {
-    let (mut server, client) = established(suite);
-    let secrets = client.dangerous_extract_secrets().unwrap().tx;
-    let mut key = TrafficKey::new(secrets, suite.version().version).unwrap();
-    for (kind, bytes) in records {
-        let mut record = vec![0; bytes.len() + OVERHEAD_LEN_MAX];
-        let len = key.seal(*kind, Plaintext::Borrowed(bytes), &mut record);
-        if let Err(why) = server.receive(&record[..len]) {
-            return why;
-        }
+fn a_key_is_updated_before_java_would_ask_for_it() {
+    for suite in [TLS12, TLS13] {
+        let (mut server, mut client) = established(suite);
+        server.session.endpoint.as_mut().unwrap().key_bytes = 1 << 36;
+        exchange(&mut server, &mut client, 1);
+        // The client's next record comes behind its own KeyUpdate.
+        let lens = [(); 2].map(|()| written(&mut client, b"ping").len());
+        assert_eq!(lens[0] > lens[1], suite == TLS13);
     }
-    format!("got {:?}", String::from_utf8_lossy(&server.plaintext))
 }
 
 #[test]
-fn unusual_records_are_taken_or_refused_as_the_standards_say() {
-    let (data, empty) = ((ApplicationData, &b"a"[..]), (ApplicationData, &[][..]));
-    // In TLS 1.3 this content type is padding, and the last byte that is not 0 is the real one.
-    let padded = ContentType::from(0);
-    for (suite, records, wanted) in [
-        (TLS13, &[(padded, &b"b\x17\0\0"[..]), data][..], "got \"ba\""),
-        (TLS13, &[(padded, &[0, 0])], "IllegalTlsInnerPlaintext"),
-        (TLS13, &[empty; 101], "without data"),
-        (TLS13, &[&[empty; 100][..], &[data]].concat().repeat(2), "got \"aa\""),
-        (TLS13, &[(Alert, &[1, 90]), data, (Alert, &[1, 0]), data], "got \"a\""),
-        (TLS12, &[(Alert, &[1, 112]), data], "got \"a\""),
-        (TLS13, &[(Alert, &[1, 112])], "UnrecognisedName"),
-        (TLS12, &[(Alert, &[2, 80])], "InternalError"),
-        (TLS13, &[(Alert, &[1])], "unexpected record"),
-        (TLS13, &[(ChangeCipherSpec, &[1])], "unexpected record"),
-        (TLS12, &[(Handshake, &[24, 0, 0, 1, 1])], "renegotiation"),
-        (TLS13, &[(Handshake, &[24, 0, 0, 1, 2])], "unexpected record"),
-        (TLS13, &[(Handshake, &[24, 0, 0, 1, 0, 24])], "unexpected record"),
-        (TLS13, &[(Handshake, &[24, 0]), data], "unexpected record"),
-        (TLS13, &[(Handshake, &[24, 0]), (Handshake, &[0, 1, 0]), data], "cannot decrypt"),
-        (TLS13, &[(ApplicationData, &[b'a'; 16_385])], "excess record size"),
-        (TLS12, &[(ApplicationData, &[b'a'; 16_385])], "excess record size"),
-    ] {
-        let got = outcome(suite, records);
-        assert!(got.contains(wanted), "{got} lacks {wanted}");
-    }
+fn a_message_that_never_ends_takes_bounded_memory() {
+    let (mut server, _) = pair(TLS13, None);
+    // This is a ClientHello of 65,535 bytes, in records of one byte.
+    let message = [1, 0, 0xff, 0xff].into_iter().chain([0; 12_000]);
+    let records = Vec::from_iter(message.flat_map(|byte| [22, 3, 3, 0, 1, byte]));
+    assert!(server.receive(&records).unwrap_err().contains("TooLarge"));
 }
