@@ -32,6 +32,22 @@ pub fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> 
     Ok(all)
 }
 
+/// Refuses a certificate whose key has its curve's parameters in place of the name. RFC 5480
+/// forbids that, and rustls would only say that the private key belongs to another certificate.
+pub fn check_curve(certificate: &CertificateDer<'_>) -> Result<(), String> {
+    /// The algorithm id-ecPublicKey in DER, and then the tag of a SEQUENCE.
+    const EXPLICIT_CURVE: [u8; 10] = [6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2, 1, 0x30];
+    let key = ParsedCertificate::try_from(certificate).map(|it| it.subject_public_key_info());
+    if key.is_ok_and(|key| key.windows(EXPLICIT_CURVE.len()).any(|it| it == EXPLICIT_CURVE)) {
+        return Err(
+            "its key has explicit curve parameters, and TLS needs a named curve: make the \
+                    key and the certificate again with `-pkeyopt ec_param_enc:named_curve`"
+                .into(),
+        );
+    }
+    Ok(())
+}
+
 /// Returns the first private key.
 pub fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     PrivateKeyDer::from_pem_slice(trimmed_lines(pem)?.as_bytes()).map_err(|error| match error {

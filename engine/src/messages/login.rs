@@ -7,6 +7,8 @@ use std::thread::Thread;
 
 use rustls::CertificateError;
 use tokio::sync::watch;
+use x509_parser::asn1_rs::Tag;
+use x509_parser::x509::AttributeTypeAndValue;
 
 use crate::io::op::Waker;
 
@@ -53,13 +55,29 @@ pub fn certificate_name(session: &rustls::CommonState) -> Option<CertificateName
     let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else {
         return Some(Err("the client certificate's subject cannot be parsed"));
     };
-    let names: Vec<_> = certificate.subject().iter_common_name().map(|it| it.as_str()).collect();
-    Some(match names[..] {
-        [] | [Ok("")] => Err("the client certificate has no common name (CN) to log in with"),
-        [Ok(name)] => Ok(name.to_owned()),
-        [Err(_)] => Err("the client certificate's common name (CN) is not UTF-8"),
+    let names: Vec<_> = certificate.subject().iter_common_name().map(text_of).collect();
+    Some(match &names[..] {
+        [Some(name)] if !name.is_empty() => Ok(name.clone()),
+        [] | [Some(_)] => Err("the client certificate has no common name (CN) to log in with"),
+        [None] => Err("the client certificate's common name (CN) is not valid text"),
         _ => Err("the client certificate has several common names (CN), and a login needs one"),
     })
+}
+
+/// Decodes any string type that a name may have. A T61String is Latin-1, as in OpenSSL and Java.
+fn text_of(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
+    let bytes = attribute.as_slice();
+    let width = match attribute.attr_value().tag() {
+        Tag::T61String | Tag::VisibleString => 1,
+        Tag::BmpString => 2,
+        Tag::UniversalString => 4,
+        _ => return attribute.as_str().ok().map(str::to_owned),
+    };
+    let character = |unit: &[u8]| {
+        let code = unit.iter().fold(0, |code, byte| code << 8 | u32::from(*byte));
+        char::from_u32(code).filter(|_| unit.len() == width)
+    };
+    bytes.chunks(width).map(character).collect()
 }
 
 /// Says why the handshake with a client has failed.
@@ -78,6 +96,12 @@ pub fn explain_handshake(error: &rustls::Error) -> String {
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => "the client's certificate is not from a CA in --tls-client-ca",
+        rustls::Error::InvalidCertificate(
+            CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => {
+            "the client's certificate or its CA has a key on an unsupported curve, or with explicit \
+             curve parameters: make it with `-pkeyopt ec_param_enc:named_curve`, on P-256 or P-384"
+        }
         rustls::Error::NoCertificatesPresented => {
             "the client has no certificate, which --tls-client-ca requires"
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ringlog_client::internals::files::pem::{certificates, private_key};
+use ringlog_client::internals::files::pem::{certificates, check_curve, private_key};
 use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -88,7 +88,7 @@ impl Certificates {
         Arc::clone(&self.all.borrow().for_metrics)
     }
 
-    /// The Unix time in seconds at which the certificate in use expires.
+    /// The Unix time in seconds at which the chain in use expires, with any of its certificates.
     pub fn expiry(&self) -> i64 {
         self.all.borrow().expiry
     }
@@ -133,7 +133,8 @@ impl PemFiles {
         let in_cert = |why| fault("tls-cert", &files.cert, why);
         let in_key = |why| fault("tls-key", &files.key, why);
         let chain = certificates(&self.cert).map_err(in_cert)?;
-        let (expiry, warnings) = inspect(&chain[0], hosts).map_err(in_cert)?;
+        let mut warnings = inspect(&chain[0], hosts).map_err(in_cert)?;
+        let expiry = chain_expiry(&chain, &mut warnings);
         let key = private_key(&self.key).map_err(in_key)?;
         // The process's default provider panics in a program that links two of them.
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -187,8 +188,25 @@ fn client_verifier(
     builder.build().map_err(|error| error.to_string())
 }
 
-/// Returns the expiry of the server's certificate, and the reasons why clients may refuse it.
-fn inspect(der: &CertificateDer<'_>, hosts: &[String]) -> Result<(i64, Vec<String>), String> {
+/// Returns the earliest expiry in the chain, and warns of each certificate that is not valid now.
+fn chain_expiry(chain: &[CertificateDer<'_>], warnings: &mut Vec<String>) -> i64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
+    let mut expiry = i64::MAX;
+    for (number, der) in (1..).zip(chain) {
+        let Ok((_, certificate)) = parse_x509_certificate(der) else { continue };
+        let (from, until) = (certificate.validity().not_before, certificate.validity().not_after);
+        if !(from.timestamp()..=until.timestamp()).contains(&now) {
+            warnings.push(format!(
+                "clients will refuse it: certificate {number} is valid from {from} until {until}"
+            ));
+        }
+        expiry = expiry.min(until.timestamp());
+    }
+    expiry
+}
+
+/// Returns the reasons why clients may refuse the server's own certificate for these hosts.
+fn inspect(der: &CertificateDer<'_>, hosts: &[String]) -> Result<Vec<String>, String> {
     let (_, certificate) =
         parse_x509_certificate(der).map_err(|error| format!("it is not X.509: {error}"))?;
     if certificate.version() != X509Version::V3 {
@@ -196,12 +214,8 @@ fn inspect(der: &CertificateDer<'_>, hosts: &[String]) -> Result<(i64, Vec<Strin
                     with a subjectAltName extension, which makes it version 3"
             .into());
     }
-    let (validity, mut warnings) = (certificate.validity(), Vec::new());
-    let (from, until) = (validity.not_before, validity.not_after);
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    if !(from.timestamp()..=until.timestamp()).contains(&now) {
-        warnings.push(format!("clients will refuse it: it is valid from {from} until {until}"));
-    }
+    check_curve(der)?;
+    let mut warnings = Vec::new();
     let parsed = ParsedCertificate::try_from(der).map_err(|error| error.to_string())?;
     for host in hosts {
         let name = ServerName::try_from(host.trim_matches(['[', ']']));
@@ -212,5 +226,5 @@ fn inspect(der: &CertificateDer<'_>, hosts: &[String]) -> Result<(i64, Vec<Strin
             ));
         }
     }
-    Ok((until.timestamp(), warnings))
+    Ok(warnings)
 }

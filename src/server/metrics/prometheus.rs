@@ -66,7 +66,7 @@ impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         self.server(&mut encoder)?;
         if let Some(expiry) = self.tls_expiry {
-            let help = "Expiry of the TLS certificate in use, in Unix time.";
+            let help = "Earliest expiry in the TLS certificate chain in use, in Unix time.";
             gauge(&mut encoder, "tls_certificate_expiry_seconds", help, expiry)?;
         }
         self.dirs(&mut encoder)?;

@@ -263,15 +263,113 @@ fn kafka_clients_are_told_the_host_that_they_asked_for_unless_one_is_advertised(
     }
 }
 
-/// Rewrites the version field, which is checked before the signature.
-fn as_version_1(mut issued: Issued) -> Issued {
-    let mut bytes = der(&issued.cert_pem).to_vec();
-    let at = bytes.windows(5).position(|field| field == [0xa0, 3, 2, 1, 2]).unwrap();
-    bytes[at + 4] = 0;
+/// Overwrites the first bytes that equal `old` in a certificate, which breaks its signature.
+fn patched(pem: &str, old: &[u8], new: &[u8]) -> String {
+    let mut bytes = der(pem).to_vec();
+    let at = bytes.windows(old.len()).position(|field| field == old).unwrap();
+    bytes[at..at + old.len()].copy_from_slice(new);
     let body = BASE64_STANDARD.encode(bytes);
-    issued.cert_pem = format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n");
+    format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n")
+}
+
+fn rewritten(mut issued: Issued, change: impl FnOnce(&str) -> String) -> Issued {
+    issued.cert_pem = change(&issued.cert_pem);
     std::fs::write(&issued.cert, &issued.cert_pem).unwrap();
     issued
+}
+
+/// Rewrites the version field, which is checked before the signature.
+fn as_version_1(issued: Issued) -> Issued {
+    rewritten(issued, |pem| patched(pem, &[0xa0, 3, 2, 1, 2], &[0xa0, 3, 2, 1, 0]))
+}
+
+/// Puts a SEQUENCE, as explicit parameters are, in the place of the name of P-384.
+fn with_explicit_curve(pem: &str) -> String {
+    patched(pem, &[6, 5, 0x2b, 0x81, 4, 0, 0x22], &[0x30, 5, 2, 1, 1, 4, 0])
+}
+
+#[test]
+fn a_client_and_the_log_name_explicit_curve_parameters_as_the_cause() {
+    let (ca, dir) = (Authority::new(), tempfile::tempdir().unwrap());
+    let client = rewritten(ca.client("alice"), with_explicit_curve);
+    let refused =
+        ca.tls().client_certificate(client.cert_pem.as_bytes(), client.key_pem.as_bytes());
+    assert!(refused.unwrap_err().to_string().contains("explicit curve parameters"));
+
+    let odd_ca = with_explicit_curve(&ca.pem());
+    std::fs::write(ca.path(), &odd_ca).unwrap();
+    let client_ca = format!("--tls-client-ca={}", ca.path().display());
+    let (server, address) = serve(dir.path(), &ca.server(), &[&client_ca]);
+    let dialer = Dialer { client: Some(ca.client("alice")), ..Dialer::new(&ca) };
+    metadata(&mut dialer.dial(address)).unwrap_err();
+    await_line(&server, "explicit curve parameters");
+
+    let tls = ringlog_client::Tls::with_ca(odd_ca.as_bytes()).unwrap();
+    let refused =
+        ringlog_client::blocking::Client::builder().tls(tls).connect(&address.to_string());
+    assert!(refused.err().unwrap().to_string().contains("explicit curve parameters"));
+}
+
+#[test]
+fn a_session_ends_with_close_notify_or_with_the_alert_of_its_error() {
+    let ca = Authority::new();
+    let mut server = Secured::start(LoginFlag::Off, |flags, _| use_tls(flags, &ca.server()));
+    for version in [&TLS12, &TLS13] {
+        let [mut closing, mut damaged, mut idle] = [(); 3].map(|()| {
+            let mut stream = Dialer { version, ..Dialer::new(&ca) }.dial(server.kafka());
+            metadata(&mut stream).map(|_| stream).unwrap()
+        });
+        // Without `close_notify`, rustls reports the end of the stream as an error.
+        closing.conn.send_close_notify();
+        assert_eq!(closing.read(&mut [0]).unwrap(), 0);
+
+        let mut record = Vec::new();
+        damaged.conn.writer().write_all(&metadata_request()).unwrap();
+        damaged.conn.write_tls(&mut record).unwrap();
+        *record.last_mut().unwrap() ^= 1;
+        damaged.sock.write_all(&record).unwrap();
+        assert!(damaged.read(&mut [0]).unwrap_err().to_string().contains("BadRecordMac"));
+
+        server.restart(|_| {});
+        assert_eq!(idle.read(&mut [0]).unwrap(), 0);
+    }
+}
+
+#[test]
+fn a_common_name_of_any_string_type_is_a_login() {
+    use rcgen::DnValue::{BmpString, TeletexString, UniversalString};
+    let ca = Authority::new();
+    let server = Secured::start(LoginFlag::Required, |flags, dir| {
+        use_tls(flags, &ca.server());
+        flags.tls_client_ca = text(&ca.path());
+        let data = format!("--data-dir={}", dir.join("data").display());
+        super::access::ringlog(&["user", "add", "admin", "--admin", &data], "");
+        super::access::ringlog(&["acl", "grant", "orders_app", "admin", "--all", &data], "");
+    });
+    let name = "orders_app";
+    for value in [
+        TeletexString(name.try_into().unwrap()),
+        BmpString(name.try_into().unwrap()),
+        UniversalString(name.try_into().unwrap()),
+    ] {
+        let mut params = rcgen::CertificateParams::default();
+        params.distinguished_name.push(rcgen::DnType::CommonName, value);
+        let dialer = Dialer { client: Some(ca.issue(params)), ..Dialer::new(&ca) };
+        assert_eq!(metadata(&mut dialer.dial(server.kafka())).unwrap().topics[0].error_code.0, 0);
+    }
+}
+
+#[test]
+fn the_expiry_is_that_of_the_first_certificate_of_the_chain_to_end() {
+    let ca = Authority::new();
+    let mut params = rcgen::CertificateParams::default();
+    params.not_after = rcgen::date_time_ymd(2001, 1, 1);
+    let chain = rewritten(ca.server(), |own| format!("{own}{}", ca.issue(params).cert_pem));
+    let (server, lines) =
+        warnings(|| Secured::start(LoginFlag::Off, |flags, _| use_tls(flags, &chain)));
+    assert!(lines.iter().any(|line| line.contains("certificate 2 is valid from")), "{lines:?}");
+    let page = get(Dialer::new(&ca).dial(server.metrics()), "/metrics", "");
+    assert!(page.contains("\nringlog_tls_certificate_expiry_seconds 978307200\n"), "{page}");
 }
 
 #[test]
@@ -285,6 +383,7 @@ fn unusable_files_stop_the_start_with_the_cause_and_without_the_key() {
     let encrypted = good.key_pem.replace("PRIVATE", "ENCRYPTED PRIVATE");
     for (files, cause) in [
         (as_version_1(ca.server()), "version 1, which cannot name hosts: issue it again"),
+        (rewritten(ca.server(), with_explicit_curve), "explicit curve parameters"),
         (with_key("other", ca.server().key_pem), "not the key of the first certificate"),
         (with_key("encrypted", encrypted), "the key is encrypted"),
         (with_key("cut", good.key_pem[..150].into()), "a PEM block is incomplete"),

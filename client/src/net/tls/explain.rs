@@ -17,6 +17,12 @@ pub(super) fn explain(error: &Error) -> String {
         Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => "the server's certificate is not signed by a trusted CA. Name the CA that issued it",
+        Error::InvalidCertificate(
+            CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => {
+            "the server's certificate or its CA has a key on an unsupported curve, or with explicit \
+             curve parameters. Make it with `-pkeyopt ec_param_enc:named_curve`, on P-256 or P-384"
+        }
         Error::InvalidCertificate(cause) => {
             // The cause quotes the certificate's names, which the peer has chosen.
             let cause = cause.to_string().replace(char::is_control, "?");

@@ -62,14 +62,15 @@ impl Tls {
     /// chain, which starts with the client's own certificate, and its unencrypted private key.
     pub fn client_certificate(self, chain: &[u8], key: &[u8]) -> io::Result<Tls> {
         let chain = certificates(chain, "the client certificate")?;
+        let refuse = |why| unusable(format!("the client certificate cannot be used: {why}"));
+        pem::check_curve(&chain[0]).map_err(refuse)?;
         let key = pem::private_key(key).map_err(|why| {
             unusable(format!(
                 "the client key is not an unencrypted private key in PEM format: {why}"
             ))
         })?;
-        let config = builder(&self.roots)?.with_client_auth_cert(chain, key).map_err(|error| {
-            unusable(format!("the client certificate cannot be used: {}", explain(&error)))
-        })?;
+        let config = builder(&self.roots)?.with_client_auth_cert(chain, key);
+        let config = config.map_err(|error| refuse(explain(&error)))?;
         Ok(Tls::new(self.roots, config))
     }
 
