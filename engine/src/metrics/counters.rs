@@ -192,6 +192,8 @@ counters! {
     journal_entries: Total,
     /// Bytes written to the journal, with padding.
     journal_bytes: Total,
+    /// Bytes of old commits that no new ones had overwritten, and that were erased with zeros.
+    journal_erased_bytes: Total,
     /// Flushes of logs that let journal files be retired.
     journal_checkpoint_flushes: Total,
     /// Times that a log flushed in place because the journal had no free file.

@@ -1,11 +1,12 @@
 //! Power cuts with the journal: at random steps of a load, of a stop and of the replay, with tiny
 //! journals that wrap often. Rolls, retention, changed policies, deleted topics, failed writes and
 //! flushes, another number of shards and another I/O mode come in between. Compaction meets the
-//! journal in `settings`, and `cases` has single situations.
+//! journal in `settings`, `cases` has single situations, and `erasure` those of old commits.
 //!
 //! `RINGLOG_SEED=n` begins with seed n, and `RINGLOG_POWER_CUTS=n` runs until there were n cuts.
 
 mod cases;
+mod erasure;
 mod server;
 mod transactions;
 mod uploads;
@@ -36,6 +37,8 @@ struct Coverage {
     /// Power cuts that found journal files.
     with_journal: u64,
     with_direct_io: u64,
+    /// Processes that have erased old commits.
+    with_erasure: u64,
     in_a_start: u64,
     durable_acks: u64,
 }
@@ -86,6 +89,8 @@ impl Simulation<'_> {
             sole_writer_after: (self.below(4) == 0).then(|| Micros(self.prng.below(3000))),
             // With the small value every commit is large, so checkpoints flush in groups.
             in_place_bytes: [2048, 2048, 768][self.below(3)],
+            // With the small value, retired commits are erased between the appends.
+            checkpoint_interval: [Micros::from_ms(100), Micros(400)][self.below(3) / 2],
             ..tiny_journal(write_behind_logs)
         };
         let shards = if self.partitions > 1 && self.below(4) == 0 { 2 } else { 1 };
@@ -103,6 +108,7 @@ impl Simulation<'_> {
             Ok(mut server) => {
                 let served = self.serve(&mut server, is_start_cut);
                 self.note_answers(&mut server);
+                self.coverage.with_erasure += u64::from(server.counters().journal_erased_bytes > 0);
                 assert!(served.is_ok() || self.world.stopped());
             }
             Err(Crashed) => self.coverage.in_a_start += 1,
@@ -260,8 +266,10 @@ fn no_power_cut_loses_or_doubles_a_record_that_the_journal_has_acked() {
         seed += 1;
     }
     println!("{coverage:?}");
-    let Coverage { power_cuts, with_journal, in_a_start, durable_acks, .. } = coverage;
+    let Coverage { power_cuts, with_journal, with_erasure, in_a_start, durable_acks, .. } =
+        coverage;
     let is_varied = with_journal > power_cuts / 4 && in_a_start > power_cuts / 20;
+    let is_varied = is_varied && with_erasure > power_cuts / 40;
     assert!(is_varied && durable_acks > power_cuts, "these runs test little");
 }
 

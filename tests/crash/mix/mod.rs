@@ -91,6 +91,7 @@ const SITUATIONS: &[&str] = &[
     "forgotten producers",
     "full directories",
     "full disks",
+    "journals that erase",
     "journals with a short pool",
     "journals without descriptors",
     "lasting read errors",

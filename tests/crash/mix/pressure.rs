@@ -65,6 +65,7 @@ pub fn count(scene: &Scene, server: &Server) {
     scene.add("waits for a drive", counters.drive_budget_waits);
     scene.add("paced write-backs", counters.paced_write_backs);
     for (has_happened, situation) in [
+        (counters.journal_erased_bytes > 0, "journals that erase"),
         (steps.short_pool > 0, "journals with a short pool"),
         (steps.few_descriptors > 0, "journals without descriptors"),
         (steps.full_pool > 0, "processes with a full pool"),

@@ -49,6 +49,11 @@ impl JournalConfig {
         4 * self.in_place_bytes
     }
 
+    /// The age from which retired commits are erased. A steady load has overwritten them by then.
+    pub(super) fn erase_after(&self) -> Micros {
+        Micros(3 * self.checkpoint_interval.0)
+    }
+
     /// The nearest size that a file may have.
     pub(super) fn file_size(&self, bytes: u64) -> u64 {
         bytes.min(self.file_bytes).next_multiple_of(BLOCK_BYTES as u64)

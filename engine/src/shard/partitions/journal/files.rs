@@ -11,11 +11,15 @@
 //! The files grow with the traffic: the first are small, and a new one is sized to last for a fifth
 //! of the checkpoint interval. Its zero-fill ends early if it is needed before that. One that has
 //! become much too small is removed, and not reused.
+//!
+//! Retired commits that no new ones have overwritten in time are erased with zeros. Meanwhile their
+//! file is neither live nor free, so the zeros cannot meet a commit that a start would replay.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
 use super::config::JournalConfig;
+use super::remains::Remains;
 use crate::format::journal::{self, BLOCK_BYTES, CommitEnd, DIR_NAME, EXTENSION, GUARD_NAME};
 use crate::io::buffers::{BufList, Pool};
 use crate::io::op::OpenHow;
@@ -44,6 +48,7 @@ struct File {
     path: PathBuf,
     len: u64,
     salt: u64,
+    remains: Remains,
 }
 
 /// A file that may have commits.
@@ -75,6 +80,8 @@ enum Job {
     },
     /// Gives a live file a new salt.
     Retire { generation: u64, salt: u64 },
+    /// Overwrites retired commits with zeros. It needs no flush, because a start removes the file.
+    Erase(File),
     /// Unlinks a live file.
     Remove { generation: u64 },
     /// Unlinks a file without commits. An error does no harm.
@@ -87,6 +94,7 @@ pub(super) struct JournalFiles {
     dir: PathBuf,
     shard: u16,
     has_guard: bool,
+    /// Those with retired commits come first, so that a busy journal overwrites them.
     free: VecDeque<File>,
     live: VecDeque<LiveFile>,
     /// The size of the next file. It never shrinks.
@@ -138,11 +146,20 @@ impl JournalFiles {
     }
 
     pub fn count(&self) -> usize {
-        self.free.len() + self.live.len()
+        self.free.len() + self.live.len() + usize::from(self.is_erasing())
     }
 
     pub fn file_bytes(&self) -> u64 {
-        self.live.iter().map(|live| &live.file).chain(&self.free).map(|file| file.len).sum()
+        let live = self.live.iter().map(|live| &live.file);
+        live.chain(&self.free).chain(self.erasing()).map(|file| file.len).sum()
+    }
+
+    fn erasing(&self) -> Option<&File> {
+        if let Some(Job::Erase(file)) = &self.job { Some(file) } else { None }
+    }
+
+    pub fn is_erasing(&self) -> bool {
+        self.erasing().is_some()
     }
 
     /// Bytes of the commits that a start would replay.
@@ -181,13 +198,24 @@ impl JournalFiles {
         self.live.back_mut().into_iter().for_each(|live| live.is_closed = true);
     }
 
-    /// The time at which the current file is closed for its age, if it has a successor or is no
-    /// longer needed.
-    pub fn close_at(&self) -> Micros {
-        let current = self.live.back().filter(|live| !live.is_closed);
-        let current = current.filter(|live| live.pins == 0 || !self.free.is_empty());
-        let age_max = Micros(self.config.checkpoint_interval.0 / 2);
-        current.map_or(Micros::NEVER, |live| live.first_commit_at.plus(age_max))
+    /// The time at which the current file is closed for its age. That is later while it is needed
+    /// and has no successor.
+    fn close_at(&self) -> Micros {
+        let Some(live) = self.live.back().filter(|live| !live.is_closed) else {
+            return Micros::NEVER;
+        };
+        let (interval, is_needed) =
+            (self.config.checkpoint_interval, live.pins > 0 && self.free.is_empty());
+        live.first_commit_at.plus(if is_needed { interval } else { Micros(interval.0 / 2) })
+    }
+
+    /// The time at which [`JournalFiles::plan`] next has work, unless a completion is earlier.
+    pub fn next_deadline(&self) -> Micros {
+        if !self.is_idle() {
+            return Micros::NEVER;
+        }
+        let erase_at = self.free.iter().map(|file| file.remains.due_at(self.config.erase_after()));
+        erase_at.fold(self.close_at(), Micros::min)
     }
 
     /// Makes a file current that has `bytes` left, and returns how many it has.
@@ -283,7 +311,32 @@ impl JournalFiles {
             return Some(self.discard(path, Some(id)));
         }
         let lacks_spare = self.free.is_empty() && self.count() < self.config.files_max;
-        (demand.wants_spare && lacks_spare && now >= self.create_at).then(|| self.create())
+        if demand.wants_spare && lacks_spare && now >= self.create_at {
+            return Some(self.create());
+        }
+        let age = self.config.erase_after();
+        let at = self.free.iter().position(|file| now >= file.remains.due_at(age))?;
+        let file = self.free.remove(at)?;
+        self.erase_or_free(file, pool, now)
+    }
+
+    /// Begins to erase what is due in a file without live commits, or else makes the file free.
+    fn erase_or_free(&mut self, mut file: File, pool: &Pool, now: Micros) -> Option<Job> {
+        let Some(range) = file.remains.take_due(self.config.erase_after(), now) else {
+            self.make_free(file);
+            return None;
+        };
+        for pos in range.clone().step_by(FILL_BYTES_MIN as usize) {
+            let bufs = pool.zeros_of(FILL_BYTES_MIN.min(range.end - pos));
+            self.steps.push_back(Op::Write { file: file.id, pos, bufs, how: WriteHow::Ahead });
+        }
+        Some(Job::Erase(file))
+    }
+
+    fn make_free(&mut self, file: File) {
+        let goes_before = |other: &File| other.remains.is_empty() && !file.remains.is_empty();
+        let at = self.free.iter().position(goes_before).unwrap_or(self.free.len());
+        self.free.insert(at, file);
     }
 
     /// Starts the creation of a file. The guard is durable first, so that no other program ever
@@ -351,6 +404,7 @@ impl JournalFiles {
         &mut self,
         op: Op,
         result: Result<Outcome, Errno>,
+        pool: &Pool,
         now: Micros,
     ) -> Result<(), Errno> {
         self.in_flight = false;
@@ -381,23 +435,27 @@ impl JournalFiles {
         if is_filling && self.is_draining {
             self.abandon_creation();
         } else if self.steps.is_empty() && !is_filling {
-            self.end_job();
+            self.end_job(pool, now);
         }
         Ok(())
     }
 
-    fn end_job(&mut self) {
+    fn end_job(&mut self, pool: &Pool, now: Micros) {
         match self.job.take().expect("the caller has looked") {
             Job::Guard => self.has_guard = true,
             Job::Create { path, id, len, salt, .. } => {
-                self.free.push_back(File { id: id.expect("it was opened"), path, len, salt });
+                let (id, remains) = (id.expect("it was opened"), Remains::NONE);
+                self.make_free(File { id, path, len, salt, remains });
             }
             Job::Retire { generation, salt } => {
-                let file = self.take_live(generation);
-                self.free.push_back(File { salt, ..file });
+                let LiveFile { mut file, pos, first_commit_at, .. } = self.take_live(generation);
+                file.remains.add_use(pos, first_commit_at);
+                // Under load the file is never free for long, so its old tail has to go now.
+                self.job = self.erase_or_free(File { salt, ..file }, pool, now);
             }
+            Job::Erase(file) => self.make_free(file),
             Job::Remove { generation } => {
-                let file = self.take_live(generation).id;
+                let file = self.take_live(generation).file.id;
                 self.steps.push_back(Op::Close { file });
                 self.job = Some(Job::Discard);
             }
@@ -405,8 +463,8 @@ impl JournalFiles {
         }
     }
 
-    fn take_live(&mut self, generation: u64) -> File {
-        self.live.remove(self.position(generation)).expect("it has a position").file
+    fn take_live(&mut self, generation: u64) -> LiveFile {
+        self.live.remove(self.position(generation)).expect("it has a position")
     }
 
     fn abandon_creation(&mut self) {
@@ -424,10 +482,15 @@ impl JournalFiles {
             self.abandon_creation();
             return Ok(());
         }
-        if let Some(Job::Remove { generation }) = self.job.take() {
-            // The file stays live until the next start.
-            let at = self.position(generation);
-            self.live[at].pins += 1;
+        match self.job.take() {
+            Some(Job::Remove { generation }) => {
+                // The file stays live until the next start.
+                let at = self.position(generation);
+                self.live[at].pins += 1;
+            }
+            // The journal drains now, which unlinks the free files.
+            Some(Job::Erase(file)) => self.make_free(file),
+            _ => {}
         }
         Err(errno)
     }

@@ -5,6 +5,7 @@
 //! |-----------------|-----------------------------------------------------------|
 //! | `commit.rs`     | gathers the logs' entries into one durable write          |
 //! | `files.rs`      | creates, retires and reuses the journal's files           |
+//! | `remains.rs`    | knows which retired commits a file still has              |
 //! | `checkpoint.rs` | paces the flushes of the logs that let a file be retired  |
 //! | `config.rs`     | the settings                                              |
 //! | `link.rs`       | remembers which files name a partition                    |
@@ -18,6 +19,7 @@ mod checkpoint;
 mod commit;
 mod config;
 mod files;
+mod remains;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -26,7 +28,7 @@ use super::Slots;
 use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
 use crate::format::journal::PartitionKey;
-use crate::io::{Completion, Errno, Io};
+use crate::io::{Completion, Errno, Io, Outcome};
 use crate::log::{JournalMode, Partition};
 use crate::messages::PartitionSpec;
 use crate::metadata::catalogue::Catalogue;
@@ -248,7 +250,10 @@ impl Journals {
 
     pub fn file_done<I: Io>(&mut self, cx: &mut Context<'_, I>, index: u16, done: Completion) {
         let journal = &mut self.journals[usize::from(index)];
-        if let Err(errno) = journal.files.done(done.op, done.result, cx.events.now()) {
+        if let (true, Ok(Outcome::Bytes(bytes))) = (journal.files.is_erasing(), &done.result) {
+            cx.metrics.count(|sum| sum.journal_erased_bytes += u64::from(*bytes));
+        }
+        if let Err(errno) = journal.files.done(done.op, done.result, cx.pool, cx.events.now()) {
             journal.fail(cx, errno);
         }
     }
@@ -393,8 +398,8 @@ impl Journal {
 
     fn next_deadline(&self) -> Micros {
         let checkpoint = self.pacer.next_deadline(self.flushing.len());
-        let close = if self.files.is_idle() { self.files.close_at() } else { Micros::NEVER };
-        self.committer.next_deadline().min(self.deferred_deadline()).min(checkpoint).min(close)
+        let files = self.files.next_deadline();
+        self.committer.next_deadline().min(self.deferred_deadline()).min(checkpoint).min(files)
     }
 
     /// A failed write is never retried. The logs have their bytes, and flush them in place.
