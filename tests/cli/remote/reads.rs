@@ -53,6 +53,15 @@ fn the_cache_outlives_neither_a_stop_nor_a_crash() {
 }
 
 #[test]
+fn a_start_without_the_bucket_removes_the_cache_of_a_crash() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(dir.path().join(CACHE_DIR)).unwrap();
+    std::fs::write(dir.path().join(CACHE_DIR).join("0-0.chunk"), "a record").unwrap();
+    let _server = crate::support::process::Server::start(&dir.path().join("a"), 1, &[], |_| {});
+    assert!(!dir.path().join(CACHE_DIR).exists());
+}
+
+#[test]
 fn a_consumer_follows_a_live_partition_while_the_store_withholds_another() {
     let site = Site::new();
     let server = site.serve("a", &[]);

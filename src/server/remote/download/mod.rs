@@ -40,13 +40,16 @@ pub(in crate::server) struct Downloader {
 
 impl Downloader {
     /// Starts with an empty cache in `data_dir`, so that no damaged file outlives a restart.
-    /// Returns `None` without `--remote`.
+    /// Without `--remote`, it only removes what a crash has left there, and returns `None`.
     pub fn start(
         config: &ServerConfig,
         data_dir: &Path,
         counters: &Arc<StoreCounters>,
     ) -> Result<Option<Downloader>, RunError> {
-        let Some(remote) = config.remote() else { return Ok(None) };
+        let Some(remote) = config.remote() else {
+            remove_cache(&data_dir.join(REMOTE_CACHE_DIR));
+            return Ok(None);
+        };
         let failed = |why: String| RunError::Failed(format!("starting the download thread: {why}"));
         let store = Store::open(&remote.location, Arc::clone(counters));
         let store = store.map_err(|error| RunError::Failed(error.to_string()))?;

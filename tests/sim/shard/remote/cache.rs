@@ -106,6 +106,20 @@ fn on_a_slow_line_a_chunk_shares_it_with_at_most_one_other() {
 }
 
 #[test]
+fn a_chunk_that_nobody_reads_leaves_the_drive_of_an_idle_server() {
+    let mut tiered = with_room_for(100);
+    (0..32).step_by(2).for_each(|offset| read_chunk(&mut tiered, offset));
+    tiered.run_ms(400_000);
+    read_chunk(&mut tiered, 0);
+    assert_eq!(tiered.cached().len(), 16);
+    tiered.run_ms(201_000);
+    assert_eq!(tiered.cached().len(), 1);
+    tiered.run_ms(400_000);
+    assert_eq!(tiered.cached().len(), 0);
+    read_chunk(&mut tiered, 0);
+}
+
+#[test]
 fn the_cache_gives_way_when_the_disk_fills_up() {
     let mut tiered = with_room_for(100);
     (0..32).step_by(2).for_each(|offset| read_chunk(&mut tiered, offset));

@@ -36,6 +36,10 @@ const PREEMPTION_DELAY: Micros = Micros(250_000);
 const ABANDONED_AFTER: Micros = Micros(1_000_000);
 /// A slow reader may take this long to reach a prefetched chunk, so prefetching leaves it alone.
 const FORGOTTEN_AFTER: Micros = Micros(300_000_000);
+/// A chunk that nobody has read for this long is removed, because its records may be deleted by now.
+const EXPIRES_AFTER: Micros = Micros(600_000_000);
+/// This bounds the work of one check, which runs each second.
+const EXPIRED_AT_ONCE_MAX: usize = 256;
 const IN_FLIGHT_MAX: usize = 64;
 /// An upper estimate of the memory of an entry without its content.
 const ENTRY_BYTES: u64 = 1024;
@@ -311,12 +315,17 @@ impl ChunkCache {
         if self.reserved.disk > 0 { self.allowance.disk_check_at() } else { Micros::NEVER }
     }
 
-    /// Evicts chunks when the disk fills up, because appends need the space more.
+    /// Evicts expired chunks, and others when the disk fills up: appends need the space more.
     fn give_way_if_due<I: Io>(&mut self, cx: &mut Context<'_, I>) {
         let now = cx.events.now();
         if now < self.allowance.disk_check_at() {
             return;
         }
+        let is_expired = |key: &&CacheKey| {
+            now.since(self.entries[*key].used_at) >= EXPIRES_AFTER && self.is_removable(**key)
+        };
+        let expired = self.by_use.values().filter(is_expired).take(EXPIRED_AT_ONCE_MAX);
+        Vec::from_iter(expired.copied()).into_iter().for_each(|key| self.remove(cx, key));
         self.allowance.check_disk(cx, &self.link, self.reserved.disk);
         if self.reserved.disk > self.allowance.disk_bytes() {
             let is_idle = |it: &CacheEntry| {
@@ -414,11 +423,9 @@ impl ChunkCache {
                 break;
             }
             let is_evictable = |key: &&CacheKey| {
-                let entry = &self.entries[*key];
                 (lacks_memory || key.chunk.is_some())
-                    && !matches!(entry.state, State::Downloading)
-                    && evicts(entry)
-                    && !self.files.iter().any(|(open, file)| open == *key && file.is_shared())
+                    && evicts(&self.entries[*key])
+                    && self.is_removable(**key)
             };
             let Some(&key) = candidates.find(is_evictable) else { return false };
             let freed = footprint(&self.entries[&key].download);
@@ -427,6 +434,12 @@ impl ChunkCache {
         }
         victims.into_iter().for_each(|key| self.remove(cx, key));
         true
+    }
+
+    /// Returns false while an entry is being downloaded or sent.
+    fn is_removable(&self, key: CacheKey) -> bool {
+        !matches!(self.entries[&key].state, State::Downloading)
+            && !self.files.iter().any(|(open, file)| *open == key && file.is_shared())
     }
 
     fn remove<I: Io>(&mut self, cx: &mut Context<'_, I>, key: CacheKey) {
