@@ -43,7 +43,7 @@ enum UserAction {
         #[arg(long)]
         admin: bool,
     },
-    /// Replace a user's password. Its open connections stay.
+    /// Replace a user's password, and close the connections that have logged in with the old one.
     Password(NewPassword),
     /// Remove a user and the ACLs that allow it something, and close its connections.
     Remove {

@@ -299,22 +299,30 @@ fn failures_are_delayed_and_hold_up_neither_requests_nor_known_passwords() {
 }
 
 #[test]
-fn a_remembered_password_ends_with_its_change_and_a_connection_with_its_user() {
+fn a_connection_and_a_remembered_password_end_with_a_new_password_or_with_the_user() {
     let server = server(LoginFlag::Required);
     manage_user(&server, &["add", "bob", "--password-stdin"], "first password");
     let (mut native, code) = hello(&server, "bob:first password");
     assert_eq!(code, ErrorCode::None);
     let (mut other, _) = hello(&server, &format!("alice:{PASSWORD}"));
 
+    let mut kafka = SaslClient::new(&server, SHA_512, 1);
+    assert_eq!(kafka.log_in("bob", "first password"), Ok(()));
+
     manage_user(&server, &["password", "bob", "--password-stdin"], "second password");
+    assert_eq!((native.next(), kafka.peer.next()), (None, None));
     assert_eq!(hello(&server, "bob:first password").1, ErrorCode::SaslAuthenticationFailed);
-    assert!(native.call(&metadata_frame()).is_some(), "logins do not expire");
+    let (mut native, _) = hello(&server, "bob:second password");
     let mut kafka = SaslClient::new(&server, SHA_256, 1);
     assert_eq!(kafka.log_in("bob", "second password"), Ok(()));
 
     manage_user(&server, &["remove", "bob"], "");
     assert_eq!((native.next(), kafka.peer.next()), (None, None));
     assert!(other.call(&metadata_frame()).is_some());
+
+    // The command fails unless it gets its response on a connection with the old password.
+    manage_user(&server, &["password", "alice", "--password-stdin"], "her second password");
+    assert_eq!(other.next(), None);
 }
 
 #[test]

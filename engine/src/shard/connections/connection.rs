@@ -52,10 +52,11 @@ pub(super) enum LoginState {
     Pending(LoginId),
     /// The identity comes from the listener or from a client certificate.
     Admitted(Identity),
-    /// The identity is that of a stored user, and ends when that is removed.
+    /// The identity is that of a stored user, and ends with that user's password.
     LoggedIn(Identity),
-    /// The user has been removed. The connection has no rights, and ends with its last response.
-    Removed,
+    /// The login has ended for this reason. The connection has no rights, and ends with its last
+    /// response.
+    Revoked(&'static str),
 }
 
 /// The state that a handler keeps for a blocked frame, such as its offloaded job. It is dropped
@@ -159,11 +160,11 @@ impl Connection {
         &self.peer
     }
 
-    /// `None` until the connection has passed the login, and once its user has been removed.
+    /// `None` until the connection has passed the login, and once that is revoked.
     #[inline]
     pub fn identity(&self) -> Option<&Identity> {
         match &self.login {
-            LoginState::Pending(_) | LoginState::Removed => None,
+            LoginState::Pending(_) | LoginState::Revoked(_) => None,
             LoginState::Admitted(identity) | LoginState::LoggedIn(identity) => Some(identity),
         }
     }

@@ -48,14 +48,14 @@ fn the_log_names_who_changed_users_or_acls_and_escapes_the_name() {
 fn kafkas_tools_delete_credentials_but_no_acls_and_the_next_user_of_the_name_is_warned() {
     let mut site = Site::new(&ADMINS);
     site.serve(WITH_KAFKA);
-    let mut peer = kafka_login(&site, "root");
-    // The second deletion removes the caller, who still gets the response.
+    // Each deletion ends the caller's login, and the second its user. It still gets the responses.
     for mechanism in [1, 2] {
+        let mut peer = kafka_login(&site, "root");
         let deletions = vec![ScramCredentialDeletion { name: "root".into(), mechanism }];
         let request = AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() };
         assert_eq!(peer.ask(0, request).results[0].error_code, Code::NONE);
+        assert_eq!(peer.next(), None);
     }
-    assert_eq!(peer.next(), None);
     assert_says(&site.ok("user add root --password-stdin --user boss"), "already had ACLs (4)");
 }
 

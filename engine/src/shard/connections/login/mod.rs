@@ -14,7 +14,7 @@ use super::connection::{Connection, LoginId, LoginState};
 use super::decoded::Cost;
 use super::queue::RequestState;
 use super::{Connections, find};
-use crate::access::{AccessRules, Identity, Principal};
+use crate::access::{AccessRules, Identity, Principal, ScramHash};
 use crate::io::Io;
 use crate::io::buffers::Slice;
 use crate::messages::login::LoginMode;
@@ -32,7 +32,6 @@ pub(super) use pending::PendingLogins;
 
 /// Connections without a login may take one slot in this many.
 const PENDING_PART: usize = 4;
-const USER_REMOVED: &str = "its user has been removed";
 
 impl Connections {
     /// Puts a new connection behind the gate, if its listener is secured.
@@ -81,9 +80,9 @@ impl Connections {
         id: ConnId,
     ) -> Option<Slice> {
         let connection = self.get(id)?;
-        if matches!(connection.login(), LoginState::Removed) {
+        if let LoginState::Revoked(why) = *connection.login() {
             if connection.requests().is_empty() && connection.has_sent_all() {
-                self.close_because(cx, id, USER_REMOVED);
+                self.close_because(cx, id, why);
             }
             return None;
         }
@@ -247,23 +246,30 @@ impl Connections {
         self.drop_login(cx, id, &format!("no TLS handshake or login within {seconds} seconds"));
     }
 
-    /// Uses these users for new logins, and closes the connections of those that are gone. One that
-    /// awaits another thread gets its response first, because that may confirm this very removal.
+    /// Uses these users for new logins, and closes the connections whose password may have ended.
+    /// One that awaits another thread gets its response first: that may confirm this very change.
     pub fn set_users<I: Io>(&mut self, cx: &mut Context<'_, I>, rules: &Arc<AccessRules>) {
         let Some(logins) = &mut self.logins else { return };
+        let before = logins.rules();
         logins.set_rules(Arc::clone(rules));
-        let is_removed = |one: &&Connection| match one.login() {
-            LoginState::LoggedIn(identity) => {
-                identity.peer().is_some_and(|peer| !rules.has_user(peer.principal.name()))
+        let revoked = |one: &Connection| {
+            let LoginState::LoggedIn(identity) = one.login() else { return None };
+            let user = identity.peer()?.principal.name();
+            if !rules.has_user(user) {
+                return Some((one.id(), "its user has been removed"));
             }
-            LoginState::Pending(_) | LoginState::Admitted(_) | LoginState::Removed => false,
+            let is_kept = |hash| {
+                before
+                    .verifier(user, hash)
+                    .is_none_or(|old| rules.verifier(user, hash) == Some(old))
+            };
+            (!ScramHash::ALL.into_iter().all(is_kept))
+                .then_some((one.id(), "its user's password has changed"))
         };
-        let ids: Vec<_> =
-            self.slots.iter().flatten().filter(is_removed).map(Connection::id).collect();
-        for id in ids {
+        for (id, why) in Vec::from_iter(self.slots.iter().flatten().filter_map(revoked)) {
             match self.get(id).filter(|one| one.awaits_only_other_threads()) {
-                Some(connection) => connection.set_login(LoginState::Removed),
-                None => self.close_because(cx, id, USER_REMOVED),
+                Some(connection) => connection.set_login(LoginState::Revoked(why)),
+                None => self.close_because(cx, id, why),
             }
         }
     }
