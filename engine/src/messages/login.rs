@@ -99,8 +99,8 @@ pub fn explain_handshake(error: &rustls::Error) -> String {
         rustls::Error::InvalidCertificate(
             CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
         ) => {
-            "the client's certificate or its CA has a key on an unsupported curve, or with explicit \
-             curve parameters: make it with `-pkeyopt ec_param_enc:named_curve`, on P-256 or P-384"
+            "the client's certificate or its CA has a key on an unsupported curve, or with \
+             explicit curve parameters: use P-256 or P-384, and `-pkeyopt ec_param_enc:named_curve`"
         }
         rustls::Error::NoCertificatesPresented => {
             "the client has no certificate, which --tls-client-ca requires"

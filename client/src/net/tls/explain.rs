@@ -20,8 +20,8 @@ pub(super) fn explain(error: &Error) -> String {
         Error::InvalidCertificate(
             CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
         ) => {
-            "the server's certificate or its CA has a key on an unsupported curve, or with explicit \
-             curve parameters. Make it with `-pkeyopt ec_param_enc:named_curve`, on P-256 or P-384"
+            "the server's certificate or its CA has a key on an unsupported curve, or with \
+             explicit curve parameters. Use P-256 or P-384, and `-pkeyopt ec_param_enc:named_curve`"
         }
         Error::InvalidCertificate(cause) => {
             // The cause quotes the certificate's names, which the peer has chosen.

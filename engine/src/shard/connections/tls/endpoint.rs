@@ -22,8 +22,8 @@ const HEADER_BYTES: usize = 5;
 /// The limit on the records of one message, during the handshake and after it.
 const HANDSHAKE_PENDING_BYTES_MAX: usize = 64 << 10;
 const PENDING_BYTES_MAX: usize = 32 << 10;
-/// A TLS 1.3 key is updated after it has encrypted this much. At twice that, Java asks for an update
-/// once for each record that is on its way, and rustls refuses more than 32 requests in a row.
+/// A TLS 1.3 key is updated after it has encrypted this much. At twice that, Java asks for an
+/// update once for each record that is on its way, and rustls refuses more than 32 in a row.
 const KEY_BYTES_MAX: u64 = 1 << 36;
 
 /// The server's end of a session. Its methods append rustls's own records, such as alerts, to a

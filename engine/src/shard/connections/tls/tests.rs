@@ -210,10 +210,11 @@ proptest! {
     ) {
         let (mut server, mut client) = established(suite);
         (server.receive_len, server.window_len) = (receive_len, window_len);
-        let mut stream = [20, 100, 200, 70_000].map(|len| written(&mut client, &vec![7; len])).concat();
+        let records = [20, 100, 200, 70_000].map(|len| written(&mut client, &vec![7; len]));
+        let mut stream = records.concat();
         stream.splice(at..at, noise);
         prop_assert!(server.receive(&stream).is_err());
-        prop_assert!(server.plaintext.len() <= 320 && server.plaintext.iter().all(|byte| *byte == 7));
+        prop_assert!([7; 320].starts_with(&server.plaintext));
     }
 }
 

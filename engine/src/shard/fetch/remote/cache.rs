@@ -36,7 +36,7 @@ const PREEMPTION_DELAY: Micros = Micros(250_000);
 const ABANDONED_AFTER: Micros = Micros(1_000_000);
 /// A slow reader may take this long to reach a prefetched chunk, so prefetching leaves it alone.
 const FORGOTTEN_AFTER: Micros = Micros(300_000_000);
-/// A chunk that nobody has read for this long is removed, because its records may be deleted by now.
+/// A chunk that nobody has read for this long is removed: its records may be deleted by now.
 const EXPIRES_AFTER: Micros = Micros(600_000_000);
 /// This bounds the work of one check, which runs each second.
 const EXPIRED_AT_ONCE_MAX: usize = 256;
