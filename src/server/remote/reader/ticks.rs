@@ -17,8 +17,10 @@ const HEAD_BYTES: u64 = 512 << 10;
 /// The number of objects that are requested at once. A lost object is noticed by a later one among
 /// these.
 pub(crate) const READ_AHEAD: u64 = 8;
+/// A reader that is behind requests up to this many, so that it outruns the owner even from afar.
+const WINDOW_MAX: u64 = 64;
 /// The number of ticks that are kept for the download of their records.
-const CACHED_MAX: usize = 64;
+const CACHED_MAX: usize = 2 * WINDOW_MAX as usize;
 
 /// A tick, with the first bytes of its object.
 pub(crate) struct StoredTick {
@@ -126,7 +128,7 @@ impl TickReader {
             if is_at_end {
                 return Ok(());
             }
-            window = READ_AHEAD.min(2 * window);
+            window = WINDOW_MAX.min(2 * window);
         }
     }
 
