@@ -11,7 +11,7 @@ use crate::errors::ErrorCode;
 use crate::format::damage::Suspect;
 use crate::log::Waiter;
 use crate::request_error::RequestError;
-use crate::types::Handle;
+use crate::types::{Handle, Offset};
 
 #[derive(Debug)]
 pub enum InternalRequest {
@@ -61,8 +61,9 @@ pub struct PartitionMarker {
 #[derive(Debug)]
 pub enum InternalReply {
     Done,
-    /// The result of each marker, in the order of the request.
-    Markers(Vec<Result<(), InternalError>>),
+    /// The result of each marker, in the order of the request: an offset before which its
+    /// transaction has ended.
+    Markers(Vec<Result<Offset, InternalError>>),
     /// Record batches, of which the last may be incomplete. Those from offset `end` on are not
     /// known to be durable, and must be ignored.
     Batches {

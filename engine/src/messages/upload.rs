@@ -142,6 +142,8 @@ pub struct LogCut {
     pub deleted: Option<DeletedBatches>,
     /// The cleaner has changed no record at or after this offset in this run.
     pub compacted_to: i64,
+    /// No transactional batch and no marker is at or after this offset.
+    pub transactional_end: i64,
     pub has_unwritten: bool,
     pub is_direct: bool,
 }

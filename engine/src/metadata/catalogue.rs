@@ -35,6 +35,10 @@ macro_rules! gauges {
             pub scraped_last_stable: AtomicI64,
             /// Likewise, the offset after the last committed record.
             pub scraped_committed_end: AtomicI64,
+            /// The bucket has the records before this offset.
+            pub copied: AtomicI64,
+            /// The partition stays offline until a person accepts the loss of its records.
+            pub is_withheld: AtomicBool,
             /// The fields hold an open log's values. Otherwise they are placeholders or stale.
             is_open: AtomicBool,
         }

@@ -53,6 +53,8 @@ pub(super) struct Role {
     state: State,
     /// The ticks fail because of this machine, and not because of the store.
     is_copy_stuck: bool,
+    /// The ticks go on without a log that this machine cannot read.
+    is_degraded: bool,
     /// A server with `--standby` has seen a successor's lease or root, and stops.
     has_resigned: bool,
     lease: LeaseStatus,
@@ -123,6 +125,14 @@ impl Role {
 
     pub fn is_copy_stuck(&self) -> bool {
         self.is_copy_stuck
+    }
+
+    pub fn set_degraded(&mut self, is_degraded: bool) {
+        self.is_degraded = is_degraded;
+    }
+
+    pub fn is_degraded(&self) -> bool {
+        self.is_degraded
     }
 
     /// Returns true the first time.

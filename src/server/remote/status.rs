@@ -198,7 +198,10 @@ impl RemoteMonitor {
             role if role.standby().is_some() => Some("the server is a standby\n"),
             role if role.is_fenced() => Some("the bucket belongs to another server\n"),
             role if role.has_unfit_store() => Some("the store has no safe conditional writes\n"),
-            _ => has_no_lease.then_some("the server has no lease on the bucket\n"),
+            _ if has_no_lease => Some("the server has no lease on the bucket\n"),
+            // The proxy's configuration looks for the first word.
+            role => matches!(role.lease_status(), LeaseStatus::Unfit(_))
+                .then_some("unfit: the server serves what it can, until a standby takes over\n"),
         }
     }
 

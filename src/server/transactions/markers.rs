@@ -1,11 +1,16 @@
 //! Sends the markers of prepared transactions to the shards, and repeats those that fail. Nothing
 //! here waits, so a full or offline partition holds up only its own transactions.
 //!
+//! In a topic with `remote.acks`, a marker is done only once the bucket has it. The ticks continue
+//! without a partition that fails, so a successor must still find that transaction prepared.
+//!
 //! A partition is looked up by name each time: its topic may have been deleted and created again,
 //! and the new one may hold records of the transaction.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError};
 
 use super::ledger::logged;
@@ -14,16 +19,17 @@ use crate::errors::ErrorCode;
 use crate::messages::internal::{
     InternalError, InternalReply, InternalRequest, InternalResult, PartitionMarker,
 };
-use crate::metadata::catalogue::{Catalogue, PartitionEntry};
+use crate::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use crate::server::state_store::{MonotonicMs, ServerLink};
 use crate::throttle::log_seldom;
-use crate::types::ShardId;
+use crate::types::{Offset, ShardId};
 
 /// This bounds the shards' queues, also when a start finds many prepared transactions.
 const IN_FLIGHT_MAX: usize = 8192;
 const RETRY_AFTER_MS: i64 = 250;
+const COPY_POLL_MS: i64 = 2;
 
-pub(super) type MarkerResult = Result<(), InternalError>;
+pub(super) type MarkerResult = Result<Offset, InternalError>;
 
 pub(super) fn find_partition<'c>(
     catalogue: &'c Catalogue,
@@ -100,6 +106,18 @@ struct DueMarker {
     outcome: Rc<Outcome>,
     topic: Rc<str>,
     index: i32,
+    /// The topic to which it was last sent.
+    sent_to: Option<Arc<TopicEntry>>,
+}
+
+impl DueMarker {
+    /// Returns true while the bucket must yet get its partition's records before `end`.
+    fn awaits_copy(&self, end: Offset) -> bool {
+        self.sent_to.as_ref().is_some_and(|topic| {
+            let gauges = &topic.partitions[self.index as usize].gauges;
+            topic.has_remote_acks() && gauges.copied.load(Ordering::Relaxed) < end.get()
+        })
+    }
 }
 
 pub(super) struct MarkerQueue {
@@ -109,12 +127,14 @@ pub(super) struct MarkerQueue {
     sent: MarkerMails<Option<DueMarker>>,
     /// Markers whose partition no longer exists.
     obsolete: Vec<DueMarker>,
+    /// The durable markers that the bucket lacks, by transactional id.
+    uncopied: BTreeMap<Rc<str>, Vec<(DueMarker, Offset)>>,
 }
 
 impl MarkerQueue {
     pub fn new() -> MarkerQueue {
-        let (ready, retries, obsolete) = Default::default();
-        MarkerQueue { ready, retries, sent: MarkerMails::new(), obsolete }
+        let (ready, retries, obsolete, uncopied) = Default::default();
+        MarkerQueue { ready, retries, sent: MarkerMails::new(), obsolete, uncopied }
     }
 
     /// Queues the markers of a transaction whose decision is durable.
@@ -127,6 +147,7 @@ impl MarkerQueue {
                 outcome: Rc::clone(&outcome),
                 topic: Rc::clone(topic),
                 index,
+                sent_to: None,
             }));
         }
     }
@@ -137,6 +158,7 @@ impl MarkerQueue {
         let is_kept = |marker: &DueMarker| !is_lost(marker.outcome.state_partition);
         self.ready.retain(is_kept);
         self.obsolete.retain(is_kept);
+        self.uncopied.retain(|_, all| all.iter().all(|(marker, _)| is_kept(marker)));
         self.retries.retain(|(_, marker)| is_kept(marker));
         self.sent.tags_mut().for_each(|tag| *tag = tag.take().filter(is_kept));
     }
@@ -145,9 +167,16 @@ impl MarkerQueue {
         while let Some((_, marker)) = self.retries.pop_front_if(|(at, _)| *at <= now) {
             self.ready.push_back(marker);
         }
+        for all in self.uncopied.values_mut() {
+            let is_deleted = |(marker, _): &mut (DueMarker, Offset)| {
+                let id = marker.sent_to.as_ref().map(|topic| topic.id);
+                catalogue.topic(&marker.topic).map(|topic| topic.id) != id
+            };
+            self.ready.extend(all.extract_if(.., is_deleted).map(|(marker, _)| marker));
+        }
         let count = self.ready.len().min(IN_FLIGHT_MAX - self.sent.in_flight());
         let mut markers = Vec::with_capacity(count);
-        for due in self.ready.drain(..count) {
+        for mut due in self.ready.drain(..count) {
             let Some(partition) = find_partition(catalogue, &due.topic, due.index) else {
                 self.obsolete.push(due);
                 continue;
@@ -155,6 +184,7 @@ impl MarkerQueue {
             let Outcome { producer: ProducerEpoch { id, epoch }, commit, .. } = *due.outcome;
             let marker =
                 PartitionMarker { handle: partition.handle, producer_id: id, epoch, commit };
+            due.sent_to = catalogue.topic(&due.topic).cloned();
             markers.push((partition.shard, marker, Some(due)));
         }
         self.sent.send(link, markers);
@@ -166,8 +196,12 @@ impl MarkerQueue {
         for (marker, result) in self.sent.take_results() {
             let Some(marker) = marker else { continue };
             match result {
+                Ok(end) if marker.awaits_copy(end) => {
+                    let id = Rc::clone(&marker.outcome.id);
+                    self.uncopied.entry(id).or_default().push((marker, end));
+                }
                 // A partition with a newer epoch has nothing open of this one.
-                Ok(()) | Err(InternalError { code: ErrorCode::InvalidProducerEpoch, .. }) => {
+                Ok(_) | Err(InternalError { code: ErrorCode::InvalidProducerEpoch, .. }) => {
                     done.push(marker);
                 }
                 Err(InternalError { code, why }) => {
@@ -184,16 +218,29 @@ impl MarkerQueue {
                 }
             }
         }
+        self.uncopied.retain(|_, all| {
+            let copied = all.extract_if(.., |(marker, end)| !marker.awaits_copy(*end));
+            done.extend(copied.map(|(marker, _)| marker));
+            !all.is_empty()
+        });
         done.iter().map(|marker| Rc::clone(&marker.outcome.id)).collect()
     }
 
+    /// The number of a transaction's markers that are durable, but wait for the bucket.
+    pub fn uncopied(&self, id: &str) -> usize {
+        self.uncopied.get(id).map_or(0, Vec::len)
+    }
+
     /// When there is something to do. A shard wakes the thread with its reply, but only once it
-    /// knows the thread's mailbox, so replies are also looked for from time to time.
-    pub fn next_deadline(&mut self, now: MonotonicMs) -> Option<MonotonicMs> {
+    /// knows the thread's mailbox, so replies are also looked for from time to time. So are copies,
+    /// and often while a request `is_waiting`.
+    pub fn next_deadline(&mut self, now: MonotonicMs, is_waiting: bool) -> Option<MonotonicMs> {
         if self.sent.poll() || !self.obsolete.is_empty() {
             return Some(now);
         }
         let poll_at = (self.sent.in_flight() > 0).then_some(now + RETRY_AFTER_MS);
-        self.retries.front().map(|(at, _)| *at).or(poll_at)
+        let copy_poll_ms = if is_waiting { COPY_POLL_MS } else { RETRY_AFTER_MS };
+        let copies_at = (!self.uncopied.is_empty()).then_some(now + copy_poll_ms);
+        self.retries.front().map(|(at, _)| *at).or(poll_at).into_iter().chain(copies_at).min()
     }
 }

@@ -8,7 +8,8 @@
 //! 3. The Prepare record, which is the decision. Then EndTxn is answered.
 //! 4. The markers. No round waits for them; the id's next request does. With `remote.acks`, EndTxn
 //!    is answered only now.
-//! 5. The Complete record, which shares a flush with the next step 1.
+//! 5. The Complete record, which shares a flush with the next step 1. With `remote.acks`, it waits
+//!    until the bucket has the markers.
 //!
 //! | File             | Job                                                      |
 //! |------------------|----------------------------------------------------------|
@@ -321,8 +322,12 @@ impl TransactionCoordinator {
         let (now, table) = (self.ledger.clocks().now, self.ledger.table());
         self.markers.send(&self.link, catalogue, now);
         self.endings.hold(&mut round.replies, now);
-        let is_prepared = |id: &str| table.get(id).is_some_and(|one| one.is_prepared());
-        for (caller, result) in self.endings.release(is_prepared, now) {
+        let lacks_markers = |id: &str| {
+            table
+                .get(id)
+                .is_some_and(|it| it.is_prepared() && it.markers_left > self.markers.uncopied(id))
+        };
+        for (caller, result) in self.endings.release(lacks_markers, now) {
             round.awaiting_copy.push(caller);
             round.replies.push((caller, result));
         }
@@ -348,7 +353,7 @@ impl TransactionCoordinator {
     /// this after the last look into that.
     pub fn next_deadline(&mut self, now: MonotonicMs) -> Option<MonotonicMs> {
         let aborts_at = self.aborts.has_results().then_some(now);
-        let markers_at = self.markers.next_deadline(now);
+        let markers_at = self.markers.next_deadline(now, !self.postponed.is_empty());
         [
             self.ledger.next_deadline(),
             markers_at,

@@ -126,7 +126,7 @@ impl OperatorAborts {
             let topics = pending.response.markers.iter_mut().flat_map(|one| &mut one.topics);
             let slot = topics.flat_map(|topic| &mut topic.partitions).nth(item);
             slot.expect("the item is in the response").error_code = match &result {
-                Ok(()) => Code::NONE,
+                Ok(_) => Code::NONE,
                 Err(error) if error.code == ErrorCode::ShuttingDown => Code::NOT_LEADER_OR_FOLLOWER,
                 Err(error) => code(error.code),
             };

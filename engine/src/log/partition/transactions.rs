@@ -82,6 +82,11 @@ impl Partition {
         self.producers.transactions().committed_end().min(self.last_stable().get())
     }
 
+    /// No transactional batch and no marker is at or after this offset.
+    pub(crate) fn transactional_end(&self) -> i64 {
+        self.producers.transactions().activity_end()
+    }
+
     /// Ends a transaction without writing its marker, if the log does not know the producer, and
     /// returns whether it did. The marker would only add the producer to the log's memory. After a
     /// failed write, the file may hold batches of a producer that the log has forgotten.

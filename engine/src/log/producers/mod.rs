@@ -148,6 +148,13 @@ impl Producers {
         producers
     }
 
+    /// Notes that the snapshot is as of `end`. It does not tell where its markers are.
+    pub fn note_snapshot_end(&mut self, end: i64) {
+        if self.known.values().any(|it| it.coordinator_epoch >= 0 || it.txn_first_offset >= 0) {
+            self.transactions.note_activity(end - 1);
+        }
+    }
+
     pub fn len(&self) -> usize {
         self.known.len()
     }
@@ -186,6 +193,7 @@ impl Producers {
     /// Notes a transactional batch, which begins a transaction unless one is open.
     #[inline(never)]
     fn begin_transaction(&mut self, producer_id: i64, first_offset: i64) {
+        self.transactions.note_activity(first_offset);
         let Some(known) = self.known.get_mut(&producer_id) else { return };
         if known.txn_first_offset < 0 && first_offset >= 0 {
             known.txn_first_offset = first_offset;
@@ -218,6 +226,7 @@ impl Producers {
         timestamp: WallMs,
         now: Micros,
     ) -> UndoRecord {
+        self.transactions.note_activity(offset);
         self.greatest = self.greatest.max(producer_id);
         let was_known = self.knows(producer_id);
         let known = self.known.entry(producer_id).or_insert_with(|| ProducerState::new(ms(now)));

@@ -42,6 +42,8 @@ pub(in crate::log) struct UnstableTransactions {
     last_committed: Option<i64>,
     /// The producer and the last offset of the newest transactional batch.
     newest_batch: Option<(i64, i64)>,
+    /// No transactional batch and no marker begins at or after this offset.
+    activity_end: i64,
 }
 
 /// The last offset of a batch whose records are outside of any transaction.
@@ -59,6 +61,7 @@ impl Default for UnstableTransactions {
             grants: BTreeMap::new(),
             last_committed: None,
             newest_batch: None,
+            activity_end: 0,
         };
         none.refresh();
         none
@@ -75,6 +78,15 @@ impl UnstableTransactions {
     /// The offset after the last record that is known to be committed or outside of transactions.
     pub fn committed_end(&self) -> i64 {
         self.last_committed.map_or(0, |last| last.saturating_add(1))
+    }
+
+    pub fn activity_end(&self) -> i64 {
+        self.activity_end
+    }
+
+    /// Notes the offset of a transactional batch or a marker.
+    pub(super) fn note_activity(&mut self, offset: i64) {
+        self.activity_end = self.activity_end.max(offset.saturating_add(1));
     }
 
     /// Notes the offset of a record outside of transactions.

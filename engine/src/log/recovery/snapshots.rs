@@ -229,6 +229,7 @@ impl Replay {
                     self.state =
                         Producers::from_snapshot(&entries, written_ms, wall, now, expiration_ms);
                     self.state.extend_windows(&all);
+                    self.state.note_snapshot_end(from);
                     (self.end, self.loaded) = (from, from);
                     self.load_earlier_batches(fs, dir);
                     return Ok(());

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use crate::format::batch::TimestampType::{CreateTime, LogAppendTime};
 use crate::io::Io;
-use crate::log::{LogAck, Marker, Waiter};
+use crate::log::{LogAck, Marker, Partition, Waiter};
 use crate::messages::internal::{
     InternalError, InternalReply, PartitionGrant, PartitionMarker, ReplySender,
 };
@@ -14,6 +14,7 @@ use crate::shard::event_loop::ids::marker_waiter;
 use crate::shard::refs::ShardRefs;
 use crate::shard::response::refusals;
 use crate::shard::response::refusals::code_of_failure;
+use crate::types::Offset;
 
 /// A partition that is not open needs no grant: it takes no batch.
 pub(in crate::shard) fn grant<I: Io>(refs: &mut ShardRefs<'_, I>, grants: &[PartitionGrant]) {
@@ -34,7 +35,7 @@ pub(in crate::shard) struct PendingMarkers {
 }
 
 struct MarkerMail {
-    results: Vec<Result<(), InternalError>>,
+    results: Vec<Result<Offset, InternalError>>,
     unacked: usize,
     reply: ReplySender,
 }
@@ -53,11 +54,11 @@ impl PendingMarkers {
             let waiter = marker_waiter(self.next_number);
             self.next_number += 1;
             let result = stage_marker(refs, *marker, waiter);
-            if matches!(result, Ok(true)) {
+            if matches!(result, Ok((true, _))) {
                 self.staged.insert(waiter, (number, at));
                 mail.unacked += 1;
             }
-            mail.results.push(result.map(drop).map_err(InternalError::from));
+            mail.results.push(result.map(|(_, end)| end).map_err(InternalError::from));
         }
         if mail.unacked == 0 {
             mail.reply.send(Ok(InternalReply::Markers(mail.results)));
@@ -71,10 +72,10 @@ impl PendingMarkers {
     pub fn acked(&mut self, ack: &LogAck) -> bool {
         let Some((number, at)) = self.staged.remove(&ack.waiter) else { return false };
         let mail = self.mails.get_mut(&number).expect("a mail waits for its markers");
-        mail.results[at] = ack.result.map_err(|error| InternalError {
-            code: code_of_failure(error),
-            why: error.to_string(),
-        });
+        if let Err(error) = ack.result {
+            let (code, why) = (code_of_failure(error), error.to_string());
+            mail.results[at] = Err(InternalError { code, why });
+        }
         mail.unacked -= 1;
         if mail.unacked > 0 {
             return false;
@@ -85,26 +86,29 @@ impl PendingMarkers {
     }
 }
 
-/// Returns true if the marker is staged, and false if the transaction has ended without it.
+/// Returns true if the marker is staged, and false if the transaction has ended without it, with an
+/// offset after that end.
 fn stage_marker<I: Io>(
     refs: &mut ShardRefs<'_, I>,
     PartitionMarker { handle, producer_id, epoch, commit }: PartitionMarker,
     waiter: Waiter,
-) -> Result<bool, RequestError> {
+) -> Result<(bool, Offset), RequestError> {
     let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
     let (now, wall) = (events.now(), events.wall());
+    let skip = |log: &mut Partition| log.skip_marker(marker).then(|| log.durable_end());
     if refs.partitions.skips_needless_markers()
-        && refs.partitions.with(handle, |open| open.log_mut().skip_marker(marker)) == Some(true)
+        && let Some(Some(end)) = refs.partitions.with(handle, |open| skip(open.log_mut()))
     {
-        return Ok(false);
+        return Ok((false, end));
     }
     let staged = refs.partitions.with(handle, |open| {
         let timestamp_type =
             if open.settings().log_append_time { LogAppendTime } else { CreateTime };
-        open.log_mut().append_marker(marker, timestamp_type, waiter, now, wall)
+        let log = open.log_mut();
+        log.append_marker(marker, timestamp_type, waiter, now, wall).map(|_| log.staged_end())
     });
     match staged {
-        Some(staged) => staged.map(|_| true).map_err(|refusal| refusals::error(&refusal)),
+        Some(staged) => staged.map(|end| (true, end)).map_err(|refusal| refusals::error(&refusal)),
         None => Err(refs.partitions.not_open_error(&refs.cx, handle)),
     }
 }

@@ -87,6 +87,7 @@ impl Partitions {
                 let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at, drive);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
+                self.offline.remove(&handle);
                 let slot = self.add(partition);
                 self.free_space.place(slot, dir);
                 self.close_if_stopping(cx, slot);

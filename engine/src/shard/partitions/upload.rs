@@ -2,6 +2,7 @@
 //! what that thread reports.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
@@ -120,8 +121,12 @@ impl Partitions {
     pub fn has_lost_a_copied_one(&self, catalogue: &Catalogue) -> bool {
         let is_poisoned =
             |it: &OpenPartition| matches!(it.log().state(), PartitionState::Poisoned { .. });
-        let mut offline = self.offline.keys().filter_map(|handle| catalogue.topic_of(*handle));
-        offline.any(|topic| topic.is_copied())
+        let is_lost = |handle: &Handle| {
+            let topic = catalogue.topic_of(*handle).filter(|topic| topic.is_copied());
+            let mut partitions = topic.into_iter().flat_map(|topic| &topic.partitions);
+            partitions.any(|it| it.handle == *handle && !it.gauges.is_withheld.load(Relaxed))
+        };
+        self.offline.keys().any(is_lost)
             || self.slots.iter().flatten().any(|it| is_poisoned(it) && it.is_copied())
     }
 
@@ -200,7 +205,10 @@ impl Partitions {
         let (closing, log) = (partition.closing(), partition.log_mut());
         match order {
             LogOrder::Pin(is_pinned) => log.swap_gate_mut().set_uploading(is_pinned),
-            LogOrder::Copied(end) => partition.set_copied(end),
+            LogOrder::Copied(end) => {
+                partition.set_copied(end);
+                partition.spec().gauges.copied.store(end.end.get(), Relaxed);
+            }
             LogOrder::Halted => partition.copy_mut().is_halted = true,
             _ if closing != Closing::No => {}
             LogOrder::Flush => log.flush(NOBODY, now),
@@ -248,6 +256,7 @@ fn describe_cut(
         last,
         deleted: has_news.then(|| log.deleted_batches(kept, now, PRODUCER_SILENCE_MS)),
         compacted_to: log.swap_gate().swapped_to(),
+        transactional_end: log.transactional_end(),
         has_unwritten: log.has_unwritten(),
         is_direct: log.config().direct,
     }

@@ -173,6 +173,8 @@ impl LeaseHolder {
     /// Reads the answers to the last roll call, and begins the next one if they are complete.
     fn call_roll(&self) -> RollCall {
         let (shards, is_copy_stuck) = (self.gate.attendance(), self.monitor.role().is_copy_stuck());
+        let is_degraded = shards == Attendance::Fit && self.monitor.role().is_degraded();
+        let shards = if is_degraded { Attendance::Degraded } else { shards };
         let is_complete = shards != Attendance::Incomplete && self.gate.has_upload_answer();
         if is_complete {
             self.gate.begin_roll_call();

@@ -45,26 +45,24 @@ pub(super) async fn run(
     survey(cx, false).await;
     let head = cx.head.borrow();
     let pending = |it: &Rc<Tracked>| it.status(head.journal.tails.get(&it.id.prefix));
-    let (mut all, mut copyable) = (0, 0);
+    let (mut bytes, mut is_halted) = (0, false);
     for partition in cx.partitions() {
         let row = pending(&partition).map(|it| it.row).filter(|it| it.copied_end < it.end);
-        let bytes = row.map_or(0, |row| row.pending_bytes);
-        all += bytes;
-        copyable += if partition.is_halted() { 0 } else { bytes };
+        let pending_bytes = row.map_or(0, |row| row.pending_bytes);
+        bytes += pending_bytes;
+        is_halted |= pending_bytes > 0 && partition.is_halted();
     }
-    let message = format!("stopped with {all} bytes that are not copied to {}", cx.url);
-    if copyable > 0 {
-        let outlook = if cx.monitor.is_fenced() {
-            "Another server has taken over without them. After a start with --standby, `ringlog \
-             remote salvage` prints them"
-        } else {
-            "They are safe on the disk, and the next start copies them"
-        };
-        return Err(format!("{message}. {outlook}"));
-    } else if all > 0 {
-        tracing::warn!("{message}");
-    }
-    Ok(())
+    let outlook = if bytes == 0 {
+        return Ok(());
+    } else if cx.monitor.is_fenced() {
+        "Another server has taken over without them. After a start with --standby, `ringlog remote \
+         salvage` prints them"
+    } else if is_halted {
+        "They are on the disk, but a copy is halted: the log says why, and what to do"
+    } else {
+        "They are safe on the disk, and the next start copies them"
+    };
+    Err(format!("stopped with {bytes} bytes that are not copied to {}. {outlook}", cx.url))
 }
 
 fn is_catching_up(partition: &Tracked) -> bool {

@@ -1,33 +1,74 @@
-//! Decides whether the ticks may continue without a log that is offline or unreadable.
+//! Decides what becomes of a log that a tick cannot continue, because it is offline, unreadable or
+//! halted. The ticks go on without it.
+//!
+//! Such a log normally leaves the cut, and a successor then keeps it offline. But a log whose acks
+//! wait for the bucket *stalls*: it stays in the cut where it is, because its copy has all that was
+//! acked or read. While a coordinator's log stalls, so do the transactions in all other logs.
+
+use std::time::{Duration, Instant};
 
 use ringlog_kafka::stored::is_internal_topic;
 
-use super::progress::CopyProgress;
 use super::shared::UploadContext;
-use super::tracked::Identity;
+use super::tracked::{Identity, Tracked};
+use crate::server::remote::host::now;
+use crate::server::remote::restore::has_remote_acks;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 
-/// Ticks wait until a log has been compared with its copy. One whose files cannot be read this
-/// often is halted, if they may continue without it.
+/// A log that may not stall is halted once its files could not be read this often for their
+/// comparison with its copy.
 pub(super) const FAILED_CHECKS_MAX: u32 = 4;
-const STAYS_AT_CUT: &str = "so the bucket stays at its last consistent cut. Fail over, or repair \
-    it and restart; to continue without it, set remote.acks=false on all topics";
+/// A read error that outlasts this is no passing one.
+pub(super) const READ_ERRORS_LASTING: Duration = Duration::from_secs(2);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// Fails if a tick without this log could tear a transaction that has remote acks.
-pub(super) fn allow_exclusion(cx: &UploadContext, id: &Identity) -> Result<(), StoreError> {
-    let is_needed = id.topic.has_remote_acks()
-        || is_internal_topic(&id.topic.name)
-            && cx.partitions().iter().any(|it| it.id.topic.has_remote_acks());
-    if !is_needed {
-        return Ok(());
-    }
-    let why = format!("{}-{} is offline, {STAYS_AT_CUT}", id.topic.name, id.entry.index);
-    Err(StoreError::new(StoreErrorKind::Local, why))
+/// A series of failures to read a log's records for a tick.
+pub(super) struct ReadFailure {
+    pub error: StoreError,
+    pub since: Instant,
+    /// The log stalls until then. `None` waits for a tick, so that retries cannot starve the others.
+    pub retry_at: Option<Instant>,
 }
 
-/// Returns the error of a log that is still not compared, because the ticks need it.
-pub(super) fn unreadable_at_start(progress: &CopyProgress) -> Option<StoreError> {
-    let error = progress.error().filter(|error| error.kind == StoreErrorKind::Local)?;
-    (progress.failures() > FAILED_CHECKS_MAX)
-        .then(|| StoreError::new(StoreErrorKind::Local, format!("{error}, {STAYS_AT_CUT}")))
+impl ReadFailure {
+    pub fn is_retry_due(&self, now: Instant) -> bool {
+        self.retry_at.is_some_and(|at| at <= now)
+    }
+}
+
+/// Call this after a tick that `began` then. Returns true if a standby could serve a log that stalls
+/// because this machine cannot read it.
+pub(super) fn on_tick(cx: &UploadContext, log: &Tracked, began: Instant) -> bool {
+    let mut failure = log.read_failure.borrow_mut();
+    failure.take_if(|failure| failure.is_retry_due(began));
+    let lasts = failure.as_mut().is_some_and(|failure| {
+        // A failing read may take seconds, in which no tick is written.
+        let age = now() - failure.since;
+        failure.retry_at.get_or_insert(now() + age.clamp(cx.poll, RETRY_PAUSE_MAX));
+        age >= READ_ERRORS_LASTING
+    });
+    let (head, progress) = (cx.head.borrow(), log.progress.borrow());
+    lasts
+        || progress.failures() >= FAILED_CHECKS_MAX
+            && progress.blocks_ticks(head.journal.tails.get(&log.id.prefix))
+}
+
+/// Returns true if the bucket has all that was acked in this log, or for an internal topic all that
+/// was acked about topics with `remote.acks`.
+pub(super) fn may_stall(cx: &UploadContext, id: &Identity) -> bool {
+    if is_internal_topic(&id.topic.name) {
+        return cx.topics.borrow().partitions.values().any(|it| it.id.topic.has_remote_acks());
+    }
+    // Until a tick has had the setting, the bucket may lack acks from before it.
+    let head = cx.head.borrow();
+    let copied = head.root.topics.iter().find(|topic| topic.name == id.topic.name);
+    id.topic.has_remote_acks() && copied.is_some_and(|topic| has_remote_acks(&topic.settings))
+}
+
+/// Returns true if no cut can be taken until the log has been compared with its copy.
+pub(super) fn blocks_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
+    let (head, progress) = (cx.head.borrow(), partition.progress.borrow());
+    let is_unreadable = progress.error().is_some_and(|error| error.kind == StoreErrorKind::Local);
+    progress.blocks_ticks(head.journal.tails.get(&partition.id.prefix))
+        && !(is_unreadable && may_stall(cx, &partition.id))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::catch_up;
 use super::divergence::{self, Continuity};
-use super::exclusion::{FAILED_CHECKS_MAX, allow_exclusion};
+use super::exclusion::{FAILED_CHECKS_MAX, may_stall};
 use super::plan::first_local;
 use super::progress::Membership;
 use super::shared::UploadContext;
@@ -62,7 +62,7 @@ async fn check(
         Err(error) => divergence::check_lost(&partition.id, view, error).await,
     };
     let is_hopeless = partition.progress.borrow().failures() >= FAILED_CHECKS_MAX
-        && allow_exclusion(cx, &partition.id).is_ok();
+        && !may_stall(cx, &partition.id);
     let error = match continuity {
         Ok(Continuity::Continues) => return Ok(true),
         Ok(Continuity::Unknown) => return Ok(false),

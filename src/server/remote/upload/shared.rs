@@ -143,13 +143,16 @@ impl UploadContext {
         self.link.order(&partition.id.entry, LogOrder::Halted);
     }
 
-    /// Tells the shards how far the journal has their logs, after a tick for the last cut.
-    pub fn tell_copied_ends(&self) {
+    /// Tells the shards how far the journal has their logs, after a tick for the last cut. Unless it
+    /// `has_transactions`, a coordinator's log has stalled.
+    pub fn tell_copied_ends(&self, has_transactions: bool) {
         let (head, known) = (self.head.borrow(), self.topics.borrow());
         let mut internal =
             known.partitions.values().filter(|it| is_internal_topic(&it.id.topic.name));
-        let has_internal_topics = internal
-            .all(|it| it.progress.borrow().is_in_last_cut(head.journal.tails.get(&it.id.prefix)));
+        let has_internal_topics = has_transactions
+            && internal.all(|it| {
+                it.progress.borrow().is_in_last_cut(head.journal.tails.get(&it.id.prefix))
+            });
         let news = known.partitions.iter().filter_map(|(prefix, partition)| {
             let (entry, tail) = (&partition.id.entry, head.journal.tails.get(prefix));
             if !partition.progress.borrow_mut().tell_end(tail) {
@@ -255,8 +258,7 @@ impl UploadContext {
         let (mut health, all, head) = (self.health(), self.partitions(), self.head.borrow());
         if health.state == RemoteState::Ok {
             let failed = all.iter().find_map(|one| {
-                let (Health { state, error }, id) =
-                    (Health::of(one.progress.borrow().error()?), &one.id);
+                let (Health { state, error }, id) = (Health::of(&one.error()?), &one.id);
                 Some(Health {
                     state,
                     error: format!("{}-{}: {error}", id.topic.name, id.entry.index),

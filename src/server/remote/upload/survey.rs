@@ -3,8 +3,8 @@
 
 use std::rc::Rc;
 
+use super::exclusion::blocks_ticks;
 use super::shared::UploadContext;
-use super::tracked::Tracked;
 use super::{catch_up, job};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::{now, sleep};
@@ -47,11 +47,4 @@ pub(super) async fn survey(cx: &Rc<UploadContext>, are_rewrites_due: bool) {
         }
     }
     cx.publish();
-}
-
-fn blocks_ticks(cx: &UploadContext, partition: &Tracked) -> bool {
-    partition
-        .progress
-        .borrow()
-        .blocks_ticks(cx.head.borrow().journal.tails.get(&partition.id.prefix))
 }

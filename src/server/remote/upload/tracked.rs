@@ -5,10 +5,11 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringlog_kafka::stored::is_internal_topic;
 
+use super::exclusion::ReadFailure;
 use super::progress::{CopyProgress, Membership};
 use super::saved;
 use super::transfer::on_disk;
@@ -69,8 +70,7 @@ pub(super) struct Tracked {
     /// The latest view; `None` if the log is not open or was not surveyed.
     pub view: RefCell<Option<Rc<LogView>>>,
     pub progress: RefCell<CopyProgress>,
-    /// The time since which ticks fail to read its records.
-    pub unreadable_since: Cell<Option<Instant>>,
+    pub read_failure: RefCell<Option<ReadFailure>>,
 }
 
 impl Tracked {
@@ -80,7 +80,7 @@ impl Tracked {
             mode: Cell::default(),
             view: RefCell::default(),
             progress: RefCell::default(),
-            unreadable_since: Cell::default(),
+            read_failure: RefCell::default(),
         }
     }
 
@@ -91,6 +91,11 @@ impl Tracked {
             tracing::warn!("{}-{} is not copied: {error}", self.id.topic.name, self.id.entry.index);
         }
         progress.on_failure(error, now(), pause);
+    }
+
+    pub fn error(&self) -> Option<StoreError> {
+        let of_ticks = self.read_failure.borrow().as_ref().map(|failure| failure.error.clone());
+        of_ticks.or_else(|| self.progress.borrow().error().cloned())
     }
 
     pub fn is_halted(&self) -> bool {
@@ -136,7 +141,7 @@ impl Tracked {
             lag_ms: if is_copied { view.lag.as_millis() as u64 } else { 0 },
             error: "",
         };
-        let error = progress.error().map(ToString::to_string).unwrap_or_default();
+        let error = self.error().map(|error| error.to_string()).unwrap_or_default();
         Some(PartitionStatus { topic: Arc::clone(&self.id.topic), error, row })
     }
 }

@@ -1,13 +1,16 @@
 //! Takes a consistent cut, and compares each log's part of it with its tail in the bucket.
 
 use std::rc::Rc;
+use std::time::Instant;
+
+use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, is_internal_topic};
 
 use super::TickError;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
 use crate::messages::upload::{CopiedOffsets, LogCut};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::server::remote::upload::exclusion::{allow_exclusion, unreadable_at_start};
+use crate::server::remote::upload::exclusion::{blocks_ticks, may_stall};
 use crate::server::remote::upload::progress::Membership;
 use crate::server::remote::upload::shared::UploadContext;
 use crate::server::remote::upload::tracked::{Tracked, conflict, explain};
@@ -25,6 +28,39 @@ struct Candidate {
     partition: Rc<Tracked>,
     membership: Membership,
     copied: CopiedOffsets,
+    /// The last tick has the log in its cut, and this one need not drop it.
+    is_in_cut: bool,
+}
+
+impl Candidate {
+    fn topic(&self) -> &str {
+        &self.partition.id.topic.name
+    }
+
+    /// Returns true if the log may have durable records that this tick cannot get.
+    fn is_stuck(&self, cx: &UploadContext, cut: Option<&LogCut>, now: Instant) -> bool {
+        let (log, gauges) = (&self.partition, &self.partition.id.entry.gauges);
+        let is_complete =
+            self.membership == Membership::Inside && gauges.now().durable <= self.copied.end;
+        match cut {
+            _ if log.is_halted() || self.membership == Membership::Unchecked => true,
+            None => gauges.if_open().is_none() && !is_complete,
+            Some(cut) => {
+                log.read_failure.borrow().as_ref().is_some_and(|failure| !failure.is_retry_due(now))
+                    || cut.has_unwritten && cut.last.end > self.copied.end && cx.link.is_closed()
+            }
+        }
+    }
+
+    /// Returns true if the bucket would learn of a step of a transaction from this log.
+    fn advances_transactions(&self, cut: Option<&LogCut>) -> bool {
+        // A log that joins brings the segments with which it has caught up.
+        let known_end = if self.is_in_cut { self.copied.end } else { 0 };
+        self.membership == Membership::Inside
+            && cut.is_some_and(|cut| {
+                self.topic() == TRANSACTIONS_TOPIC || cut.transactional_end > known_end
+            })
+    }
 }
 
 #[derive(Copy, Clone)]
@@ -34,8 +70,18 @@ pub(super) enum CutPart {
     Expiries,
 }
 
-/// Returns the logs that have changed.
-pub(super) async fn take(cx: &UploadContext, part: CutPart) -> Result<Vec<Draft>, TickError> {
+pub(super) struct Cut {
+    /// The logs that have changed.
+    pub drafts: Vec<Draft>,
+    /// False while a coordinator's log stalls. No transaction then advances in any log.
+    pub has_transactions: bool,
+}
+
+pub(super) async fn take(
+    cx: &UploadContext,
+    part: CutPart,
+    now: Instant,
+) -> Result<Cut, TickError> {
     let was_closed = cx.link.is_closed();
     cx.partitions().iter().for_each(|partition| partition.progress.borrow_mut().on_cut_begun());
     cx.link.signal().begin_cut();
@@ -52,25 +98,37 @@ pub(super) async fn take(cx: &UploadContext, part: CutPart) -> Result<Vec<Draft>
     if was_closed != cx.link.is_closed() || revision != cx.topics.borrow().revision {
         return Err(TickError::Outdated);
     }
+    let logs = Vec::from_iter(candidates.into_iter().zip(cuts));
+    let stalls = |log: &Candidate, cut: &Option<LogCut>| {
+        log.is_in_cut && log.is_stuck(cx, cut.as_ref(), now) && may_stall(cx, &log.partition.id)
+    };
+    let has_transactions =
+        !logs.iter().any(|(log, cut)| is_internal_topic(log.topic()) && stalls(log, cut));
     let mut drafts = Vec::new();
-    for (candidate, cut) in candidates.into_iter().zip(cuts) {
-        drafts.extend(match part {
-            CutPart::All => draft(cx, candidate, cut)?,
-            CutPart::Expiries => cut.and_then(|cut| expiry(cx, candidate, cut)),
+    for (log, cut) in logs {
+        let is_held = !has_transactions && log.advances_transactions(cut.as_ref());
+        let keeps_end = matches!(part, CutPart::Expiries)
+            || stalls(&log, &cut)
+            || is_held && log.is_in_cut && may_stall(cx, &log.partition.id);
+        drafts.extend(match keeps_end {
+            true => cut.and_then(|cut| expiry(cx, log, cut)),
+            false => draft(cx, log, cut, is_held)?,
         });
     }
-    Ok(drafts)
+    Ok(Cut { drafts, has_transactions })
 }
 
 fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candidate>, TickError> {
     cx.include_if_new(&partition);
+    if blocks_ticks(cx, &partition) {
+        return Err(TickError::Outdated);
+    }
     let (head, mut progress) = (cx.head.borrow(), partition.progress.borrow_mut());
     let tail = head.journal.tails.get(&partition.id.prefix);
+    let is_in_cut =
+        tail.is_some_and(|it| it.is_in_cut) && progress.membership() != Membership::Dropping;
     match (progress.membership(), tail) {
-        _ if progress.blocks_ticks(tail) => {
-            return Err(unreadable_at_start(&progress).map_or(TickError::Outdated, Into::into));
-        }
-        (Membership::Unchecked, _) => return Ok(None),
+        (Membership::Unchecked, _) if !is_in_cut => return Ok(None),
         (Membership::Dropping, None) => progress.on_tail_dropped(),
         _ => {}
     }
@@ -82,15 +140,17 @@ fn candidate(cx: &UploadContext, partition: Rc<Tracked>) -> Result<Option<Candid
     };
     let (membership, partition) = (progress.membership(), Rc::clone(&partition));
     let is_wanted = is_inside || tail.is_some();
-    Ok(is_wanted.then_some(Candidate { partition, membership, copied }))
+    Ok(is_wanted.then_some(Candidate { partition, membership, copied, is_in_cut }))
 }
 
+/// A log that `is_held` leaves the cut.
 fn draft(
     cx: &UploadContext,
     candidate: Candidate,
     cut: Option<LogCut>,
+    is_held: bool,
 ) -> Result<Option<Draft>, TickError> {
-    let Candidate { partition, membership, copied: CopiedOffsets { end: copied_end, .. } } =
+    let Candidate { partition, membership, copied: CopiedOffsets { end: copied_end, .. }, .. } =
         candidate;
     let (head, none, id) = (cx.head.borrow(), LogTail::default(), &partition.id);
     let tail = head.journal.tails.get(&id.prefix).unwrap_or(&none);
@@ -113,7 +173,6 @@ fn draft(
         }
         // An offline log that was copied to its end lacks nothing.
         None if is_inside && id.entry.gauges.now().durable <= copied_end => return Ok(None),
-        None if tail.is_in_cut && id.entry.gauges.if_open().is_none() => allow_exclusion(cx, id)?,
         Some(cut) if !partition.is_halted() => {
             (change.log_start, change.active) =
                 (tail.log_start.max(cut.log_start.min(cut.last.end)), cut.last.base);
@@ -124,8 +183,11 @@ fn draft(
                         format!("the log ends at {}, but its copy at {copied_end}", cut.last.end);
                     cx.halt(&partition);
                     partition.fail(conflict(explain(lost)), cx.poll);
+                    return Err(TickError::Outdated);
                 }
-                TieringMode::Copy if is_inside => extend(&mut change, tail, copied_end, cut),
+                TieringMode::Copy if is_inside && !is_held => {
+                    extend(&mut change, tail, copied_end, cut)
+                }
                 _ => {}
             }
         }

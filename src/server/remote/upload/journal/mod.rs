@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use super::exclusion;
 use super::progress::backoff;
 use super::run_state::Health;
 use super::shared::UploadContext;
@@ -26,7 +27,7 @@ use crate::format::remote::{AccessCopy, CutStatus, Document, Tick, TickCatalogue
 use crate::server::access::{ACCESS_BYTES_MAX, ACCESS_FILE_NAME};
 use crate::server::remote::host::{host, now, sleep, timeout};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use cut::{CutPart, Draft};
+use cut::{Cut, CutPart, Draft};
 use put::JournalPuts;
 
 /// The least time from one tick's start to the next, which bounds the rate of PUTs.
@@ -129,7 +130,7 @@ impl JournalWriter<'_> {
         let (cx, began) = (self.cx, now());
         // Uploads that end during the shutdown may still let their logs join.
         let is_last = cx.link.is_closed() && cx.state.borrow().has_drained();
-        let mut drafts = cut::take(cx, CutPart::All).await?;
+        let Cut { mut drafts, has_transactions } = cut::take(cx, CutPart::All, began).await?;
         let (revision, mut tick) =
             (cx.topics.borrow().revision, Tick { is_last, ..self.empty_tick() });
         if cx.state.borrow().journaled() != Some(revision) {
@@ -148,7 +149,12 @@ impl JournalWriter<'_> {
                 partition.progress.borrow_mut().on_tail_dropped();
             }
         }
-        cx.tell_copied_ends();
+        cx.tell_copied_ends(has_transactions);
+        let mut is_degraded = false;
+        for partition in cx.topics.borrow().partitions.values() {
+            is_degraded |= exclusion::on_tick(cx, partition, began);
+        }
+        cx.monitor.role().set_degraded(is_degraded);
         cx.report_journal(Health::OK);
         cx.wake_commits.notify_one();
         Ok(is_last)
@@ -168,7 +174,7 @@ impl JournalWriter<'_> {
     /// Writes a tick that only deletes topics and expired records, and commits it, which frees
     /// their objects. It stays at the last cut, so it releases no ack.
     async fn write_deletions(&self) -> Result<(), TickError> {
-        let mut drafts = cut::take(self.cx, CutPart::Expiries).await?;
+        let mut drafts = cut::take(self.cx, CutPart::Expiries, now()).await?.drafts;
         let mut tick = Tick { catalogue: self.cx.catalogue_without_deleted(), ..self.empty_tick() };
         self.upload(&mut tick, &mut drafts).await?;
         self.cx.prove_ownership().await;

@@ -1,9 +1,8 @@
 //! Divides a tick's bytes into objects, and reads them from the segments and the shards' memory.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -17,7 +16,7 @@ use crate::messages::upload::UnwrittenRange;
 use crate::metadata::catalogue::{Gauges, STATE_POISONED};
 use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::server::remote::upload::exclusion::allow_exclusion;
+use crate::server::remote::upload::exclusion::{READ_ERRORS_LASTING, ReadFailure, may_stall};
 use crate::server::remote::upload::progress::CatchUpGoal;
 use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;
@@ -70,9 +69,6 @@ pub(super) fn pack(drafts: &mut [Draft]) -> Vec<PackedObject> {
     }
     objects
 }
-
-/// A log's read errors hold up the ticks of all others for this long.
-const READ_ERRORS_LASTING: Duration = Duration::from_secs(10);
 
 /// All that a blocking thread needs to read an extent.
 struct ExtentRead {
@@ -133,35 +129,44 @@ pub(super) async fn read(
     {
         return Err(TickError::Outdated);
     }
-    let ((draft, extent), path, error) = match read {
-        Ok(read) => {
-            all().for_each(|(_, draft, _)| draft.partition.unreadable_since.set(None));
-            return Ok(read);
-        }
-        Err(failure) => failure,
-    };
-    let Draft { partition, change, .. } = &drafts[draft];
-    if error.raw_os_error() == Some(libc::EIO) {
-        leave_if_lasting(cx, partition, change.extents[extent].end);
-    }
-    let why = format!(
-        "{}: {error}. The bucket stays at its last consistent cut; to continue without this topic, \
-         set its remote.log.copy.disable=true",
-        path.display()
-    );
-    Err(StoreError::new(StoreErrorKind::Local, why).into())
+    read.map_err(|((draft, extent), path, error)| {
+        let Draft { partition, change, .. } = &drafts[draft];
+        on_read_error(cx, partition, change.extents[extent].end, &path, &error)
+    })
 }
 
-/// Takes a log whose read errors last out of the ticks, if an offline one could leave them too. It
-/// returns once its segments up to `end` are copied.
-fn leave_if_lasting(cx: &UploadContext, partition: &Tracked, end: i64) {
-    let since = partition.unreadable_since.get().unwrap_or_else(now);
-    partition.unreadable_since.set(Some(since));
-    if now() - since >= READ_ERRORS_LASTING && allow_exclusion(cx, &partition.id).is_ok() {
-        let progress = &mut *partition.progress.borrow_mut();
+/// Lets the log stall for a while. One that may not holds the ticks up, and leaves them if its
+/// errors last; it returns once its segments up to `end` are copied.
+fn on_read_error(
+    cx: &UploadContext,
+    log: &Tracked,
+    end: i64,
+    path: &Path,
+    error: &io::Error,
+) -> TickError {
+    let is_shortage =
+        matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM));
+    let error = StoreError::new(StoreErrorKind::Local, format!("{}: {error}", path.display()));
+    if is_shortage {
+        return error.into();
+    }
+    let before = log.read_failure.take();
+    if before.is_none() {
+        tracing::warn!("{}-{} is not copied: {error}", log.id.topic.name, log.id.entry.index);
+    }
+    let (since, stalls) = (before.map_or_else(now, |it| it.since), may_stall(cx, &log.id));
+    let is_in_cut =
+        cx.head.borrow().journal.tails.get(&log.id.prefix).is_some_and(|it| it.is_in_cut);
+    let retry_at = (!stalls || !is_in_cut).then(now);
+    log.read_failure.replace(Some(ReadFailure { error: error.clone(), since, retry_at }));
+    if retry_at.is_none() {
+        return TickError::Outdated;
+    } else if now() >= since + READ_ERRORS_LASTING {
+        let progress = &mut *log.progress.borrow_mut();
         progress.leave_cut();
         progress.set_goal(Some(CatchUpGoal { end, backlog_bytes: 0 }));
     }
+    error.into()
 }
 
 impl ExtentRead {
