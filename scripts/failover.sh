@@ -234,10 +234,11 @@ await_log "$owner" '^kafka on'
 export RINGLOG_SERVER=$servers
 await "$ringlog" topic list >>topics.log 2>&1
 for topic in "${topics[@]}"; do
-  acks=${REMOTE_ACKS:-true}
+  # The other topics have their copy and their remote acks by default, except in an older version.
+  acks=${REMOTE_ACKS:-${UPGRADE_FROM:+true}}
   [[ $topic != *-async ]] || acks=false
-  "$ringlog" topic create "$topic" --partitions 2 --config remote.storage.enable=true \
-    --config "remote.acks=$acks" --config segment.bytes=65536 --config retention.ms=-1 \
+  "$ringlog" topic create "$topic" --partitions 2 ${UPGRADE_FROM:+--config remote.storage.enable=true} \
+    ${acks:+--config "remote.acks=$acks"} --config segment.bytes=65536 --config retention.ms=-1 \
     --config local.retention.bytes=65536 --config file.delete.delay.ms=0 >>topics.log 2>&1
 done
 start_standby

@@ -63,6 +63,8 @@ check() { # MACHINE COMMAND
   local deadline=$SECONDS status
   [[ $2 != *'remote status'* && $2 != journalctl* ]] || deadline=$((SECONDS + 60))
   echo "$1\$ $2"
+  [ ! -e a/admin.password ] ||
+    export RINGLOG_TLS_CA=$work/server.pem RINGLOG_USER=admin RINGLOG_PASSWORD_FILE=$work/a/admin.password
   while true; do
     cd "$work/${1:-.}"
     status=0
@@ -81,8 +83,13 @@ check() { # MACHINE COMMAND
 seaweedfs_start "$work/s3"
 choose_ports
 export RINGLOG_SERVER=127.0.0.1:$((kafka_ports[2] + native_after))
-start_haproxy
+need_programs openssl
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ringlog \
+  -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE \
+  -keyout server.key -out server.pem 2>openssl.log
+start_haproxy "$work/server.pem"
 mkdir a b
+cp server.* a && cp server.* b
 (cd a && write_unit 0) && (cd b && write_unit 1)
 
 # A last prompt ends the output of the last command.

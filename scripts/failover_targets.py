@@ -94,8 +94,8 @@ def others(site: Site) -> None:
     """Times single appends to a local topic. A neighbour on its shard gets one after each."""
     server = site.server
     server.run("topic", "create", "remote", "--config", REMOTE_ACKS)
-    server.create("local", 1)
-    server.create("timed", 1)
+    for name in ("local", "timed"):
+        server.run("topic", "create", name, "--config", "remote.storage.enable=false")
 
     def p50(neighbour: str, is_hung: bool = False) -> float:
         batch = [(0, kafka.plain_batch(1000))]

@@ -133,7 +133,7 @@ if [ -n "$client" ]; then
   ok
 
   step="Kafka's lookups by time equal those of an untiered twin"
-  "$ringlog" topic create twin --config retention.ms=-1 >/dev/null
+  "$ringlog" topic create twin --config retention.ms=-1 --config remote.storage.enable=false >/dev/null
   "$ringlog" produce twin --input json --file "$work/java.json" >/dev/null
   cut -d , -f 3 "$work/java.json" | cut -d : -f 2 | uniq >"$work/times"
   printf '%s\n' -1 -2 -3 0 >>"$work/times"

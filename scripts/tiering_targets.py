@@ -101,7 +101,7 @@ def hung_store(server: Server, store_pid: int) -> None:
     """Each hung trial asks for another evicted segment. The baseline asks for the log's end."""
     settings = ["--config", "segment.bytes=1048576", "--config", "local.retention.bytes=1"]
     server.run("topic", "create", "old", *TIERED, *settings)
-    server.run("topic", "create", "live")
+    server.run("topic", "create", "live", "--config", "remote.storage.enable=false")
     request, evicted = large_append("old"), SEGMENT_BATCHES * TRIAL_PAIRS
     for _ in range(evicted + 1):
         append(server, request)

@@ -55,6 +55,28 @@ impl FlushPolicy {
         }
     }
 
+    /// Returns this policy, or a stricter one if that is needed so that acks precede the flush by at
+    /// most these many records and this time.
+    pub fn within(self, records: Option<u64>, time: Option<Micros>) -> FlushPolicy {
+        let (own_records, own_time) = match self {
+            _ if records.is_none() && time.is_none() => return self,
+            FlushPolicy::Each | FlushPolicy::Group { .. } | FlushPolicy::Dsync => return self,
+            // No other policy has a bound in bytes too.
+            FlushPolicy::Bytes(_) => return FlushPolicy::default(),
+            FlushPolicy::Os => (None, None),
+            FlushPolicy::Interval(time) => (None, Some(time)),
+            FlushPolicy::Records(records) => (Some(records), None),
+            FlushPolicy::RecordsOrInterval { records, time } => (Some(records), Some(time)),
+        };
+        match (records.into_iter().chain(own_records).min(), time.into_iter().chain(own_time).min())
+        {
+            (Some(1), _) | (_, Some(Micros(0))) => FlushPolicy::default(),
+            (Some(records), Some(time)) => FlushPolicy::RecordsOrInterval { records, time },
+            (Some(records), None) => FlushPolicy::Records(records),
+            (None, time) => time.map_or(self, FlushPolicy::Interval),
+        }
+    }
+
     /// The time for which a group commit waits for more appends. `None` without group commit.
     #[inline]
     pub fn linger(self) -> Option<Micros> {

@@ -25,7 +25,8 @@ Examples:
 It fences the server that owns the prefix: that one refuses appends from its
 next tick on. Topics, settings, group offsets, transactions, users and ACLs
 return. Sealed segments stay in the bucket, except those of compacted topics.
-Topics that were not copied return empty. If it is interrupted, run it again.")]
+A topic without a complete copy stays offline, unless it has opted out of the
+copy. If the restore is interrupted, run it again.")]
 pub struct RemoteRestoreArgs {
     /// A new data directory, which must be empty or not exist. Repeat it for each drive.
     #[arg(long, value_name = "DIR", required = true)]
@@ -55,10 +56,11 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     for damage in &report.damage {
         eprint_line(&format!("ringlog: accepted: {}", escaped(damage)));
     }
-    if report.outside_cut > 0 {
+    for topic in report.topics.iter().filter(|topic| topic.is_withheld) {
         eprint_line(&format!(
-            "ringlog: partitions whose copies end at another moment than the rest: {}",
-            report.outside_cut
+            "ringlog: {0} has no complete copy, so it stays offline until `ringlog topic alter {0} \
+             --accept-loss`",
+            topic.name
         ));
     }
     if report.abort_markers > 0 {

@@ -5,19 +5,24 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::Config;
+use ringlog_client::blocking::Client;
+use ringlog_kafka::stored::is_internal_topic;
 use serde_json::json;
 
 use crate::cli::Failure;
-use crate::cli::connection::ServerArgs;
+use crate::cli::connection::{ServerArgs, failed};
 use crate::cli::output::print_line;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::protocol::stats::{CopiedPartition, RemoteRequest, RemoteResponse};
+use crate::protocol::topics::STATE_NAMES;
 use crate::server::remote::salvage_advice;
 use crate::server::remote::socket::{self, RoleReport};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// A server renews its status about once a second, so a new topic is missing for that long.
 const NEW_TOPIC_WAIT: Duration = Duration::from_secs(3);
+const NAMED_TOPICS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -75,9 +80,35 @@ pub fn run(args: &RemoteStatusArgs) -> Result<(), Failure> {
              may describe it"
         )));
     }
-    print_line(&if args.json { as_json(&status).to_string() } else { as_text(&status) })?;
+    let uncopied = if topic.is_empty() { without_copy(&client, &status)? } else { Vec::new() };
+    print_line(&match args.json {
+        true => as_json(&status, &uncopied).to_string(),
+        false => as_text(&status, &uncopied),
+    })?;
     let has_failed_upload = status.partitions.iter().any(|one| !one.error.is_empty());
     if is_working && !has_failed_upload { Ok(()) } else { Err(Failure::told()) }
+}
+
+/// The topics that are not copied, or have an offline partition.
+fn without_copy(client: &Client, status: &RemoteResponse<'_>) -> Result<Vec<String>, Failure> {
+    let topics = client.list_topics().map_err(failed)?;
+    if topics.iter().map(|(_, topic)| topic.partitions.len()).sum::<usize>() <= status.of as usize {
+        return Ok(Vec::new());
+    }
+    let listed = |name: &str| status.partitions.iter().filter(|row| row.topic == name).count();
+    let unlisted = topics.iter().filter(|(name, topic)| listed(name) < topic.partitions.len());
+    // A topic may also be unlisted because it is new, or be deleted by now.
+    let lacks_copy = |name: &&String| {
+        client.describe_topic(name).is_ok_and(|topic| {
+            let is_off = |it: &Config| it.key == "remote.storage.enable" && it.value == "false";
+            !is_internal_topic(name) && topic.configs.iter().any(is_off)
+                || topic
+                    .partitions
+                    .iter()
+                    .any(|it| !STATE_NAMES.iter().any(|name| it.state.starts_with(name)))
+        })
+    };
+    Ok(unlisted.map(|(name, _)| name).filter(lacks_copy).cloned().collect())
 }
 
 fn role_text(report: &RoleReport) -> String {
@@ -100,13 +131,19 @@ fn role_text(report: &RoleReport) -> String {
     format!("{url}: standby; lag {lag}, the owner's last write was {silence} ago\n{topics}")
 }
 
-fn as_text(status: &RemoteResponse<'_>) -> String {
+fn as_text(status: &RemoteResponse<'_>, uncopied: &[String]) -> String {
     let (url, state) = (escaped(status.url), escaped(status.state));
     let (lag, pending) = (seconds(status.lag_ms), bytes(status.pending_bytes));
     let mut text = format!("{url}: {state}; lag {lag}, {pending} pending");
     // Writing to a String cannot fail.
     if !status.error.is_empty() {
         let _ = write!(text, "\n{}", escaped(status.error));
+    }
+    if !uncopied.is_empty() {
+        let (count, shown) = (uncopied.len(), &uncopied[..uncopied.len().min(NAMED_TOPICS_MAX)]);
+        let more = if count > shown.len() { ", ..." } else { "" };
+        let names = escaped(&shown.join(", "));
+        let _ = write!(text, "\ntopics without a current copy: {count} ({names}{more})");
     }
     let name = |one: &CopiedPartition<'_>| format!("{}-{}", escaped(one.topic), one.partition);
     let mut rows = table(&[
@@ -140,7 +177,7 @@ fn as_text(status: &RemoteResponse<'_>) -> String {
     text
 }
 
-fn as_json(status: &RemoteResponse<'_>) -> serde_json::Value {
+fn as_json(status: &RemoteResponse<'_>, uncopied: &[String]) -> serde_json::Value {
     let error = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let partitions = status.partitions.iter().map(|one| {
         json!({
@@ -164,6 +201,7 @@ fn as_json(status: &RemoteResponse<'_>) -> serde_json::Value {
         "error": error(status.error),
         "lag_ms": status.lag_ms,
         "pending_bytes": status.pending_bytes,
+        "topics_without_copy": uncopied,
         "partition_count": status.of,
         "partitions": partitions.collect::<Vec<_>>(),
     })

@@ -25,6 +25,7 @@ use crate::protocol::Request;
 use crate::protocol::topics::{
     AddPartitionsRequest, ConfigSource, CreateRequest, CreateResponse, STATE_NAMES,
 };
+use crate::server::topics::INCOMPLETE;
 
 /// The time that the server gets to create and sync the files of each added partition.
 const TIMEOUT_PER_PARTITION: Duration = Duration::from_millis(50);
@@ -135,6 +136,7 @@ Examples:
   ringlog topic alter events --config flush.policy=each
   ringlog topic alter events --config segment.ms=1h --delete-config flush.policy
   ringlog topic alter events --partitions 8
+  ringlog topic alter events --accept-loss
 
 Added partitions are empty. Producers then map most keys to other partitions, so
 a key's new records are not ordered after its old ones.")]
@@ -145,11 +147,14 @@ struct Alter {
     partitions: Option<u32>,
     /// A topic setting. Repeat the flag for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value,
-          required_unless_present_any = ["delete_config", "partitions"])]
+          required_unless_present_any = ["delete_config", "partitions", "accept_loss"])]
     config: Vec<(String, String)>,
     /// Reset this setting to the server's default. Repeat the flag for more.
     #[arg(long, value_name = "KEY")]
     delete_config: Vec<String>,
+    /// Serve the partitions that a takeover or a restore has left offline, without what they lack.
+    #[arg(long)]
+    accept_loss: bool,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -485,7 +490,8 @@ impl<'a> Reasons<'a> {
 fn alter(args: &Alter) -> Result<(), Failure> {
     let set = args.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
     let unset = args.delete_config.iter().map(|key| (key.as_str(), None));
-    let changes: Vec<(&str, Option<&str>)> = set.chain(unset).collect();
+    let accepted = args.accept_loss.then_some((INCOMPLETE, None));
+    let changes: Vec<(&str, Option<&str>)> = set.chain(unset).chain(accepted).collect();
     // The settings go first: unlike added partitions, they can be taken back.
     if !changes.is_empty() {
         let altered = args.server.connect()?.alter_topic(&args.name, &changes).map_err(failed)?;

@@ -228,7 +228,7 @@ flags! {
     compaction_rate: ByteSize, "RINGLOG_COMPACTION_RATE" [value_name = "SIZE"];
 
     "Tiered storage":
-    /// Copy the topics that have remote.storage.enable=true to this prefix of an S3 bucket
+    /// Copy new topics, and those with remote.storage.enable=true, to this prefix of an S3 bucket
     /// [default: off]
     remote: String, "RINGLOG_REMOTE" [value_name = "s3://BUCKET/PREFIX"];
     /// Address of an S3-compatible store, such as https://HOST:PORT [default: Amazon S3]

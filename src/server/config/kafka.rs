@@ -31,6 +31,9 @@ pub struct KafkaConfig {
     pub(crate) transaction_timeout_max: Duration,
     #[serde(rename = "transactional-id-retention", serialize_with = "as_duration")]
     pub(crate) transactional_id_retention: Duration,
+    /// The retentions of groups and of transactional ids, where they are not merely the defaults.
+    #[serde(skip)]
+    pub(crate) given_retentions: [Option<Duration>; 2],
 }
 
 impl KafkaConfig {
@@ -62,6 +65,7 @@ impl KafkaConfig {
             group_heartbeat_interval: interval.0,
             transaction_timeout_max: millis("transaction-timeout-max", timeout, DAY / 24)?,
             transactional_id_retention: millis("transactional-id-retention", retention, 7 * DAY)?,
+            given_retentions: [flags.group_retention, retention].map(|it| it.map(|span| span.0)),
         })
     }
 }

@@ -348,10 +348,11 @@ impl ServerConfig {
         let compaction_rate_bytes = compaction_rate(flags.compaction_rate, cores.len())?;
         let producer_expiration = millis("producer-expiration", flags.producer_expiration, DAY)?;
         let topic_defaults = topic_defaults(&flags)?;
-        if topic_defaults.get("remote.acks").is_some_and(|it| it == "true")
+        let is_on = |name: &&str| topic_defaults.get(*name).is_some_and(|it| it == "true");
+        if let Some(name) = ["remote.acks", "remote.storage.enable"].into_iter().find(is_on)
             && remote.location.url.is_empty()
         {
-            return Err(ConfigError::TopicDefault("remote.acks=true needs --remote".into()));
+            return Err(ConfigError::TopicDefault(format!("{name}=true needs --remote")));
         }
         let defaults = TopicDefaults::new(LogConfig::default(), &topic_defaults);
         let in_flight_max = within("in-flight-max", flags.in_flight_max.unwrap_or(256), 1..=65536)?;

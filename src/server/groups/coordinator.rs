@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, Request, Response, TopicId};
@@ -28,7 +29,7 @@ use crate::errors::ErrorCode;
 use crate::messages::groups_mailbox::{QueuedCall, allocated};
 use crate::messages::internal::InternalError;
 use crate::messages::{Call, Caller};
-use crate::metadata::catalogue::Catalogue;
+use crate::metadata::catalogue::{Catalogue, Gauges};
 use crate::metadata::cluster::Cluster;
 use crate::metadata::named::once_each;
 use crate::metadata::rights::Rights;
@@ -58,6 +59,8 @@ pub(super) struct Coordinator {
     patterns: Rc<RefCell<PatternCache>>,
     /// A load awaits [`Coordinator::finish_load`].
     has_loaded: bool,
+    /// The partitions that were withheld at the last load, so that their truncations are unknown.
+    withheld: Vec<Arc<Gauges>>,
     /// `None` until the first load.
     sweep_at: Option<MonotonicMs>,
 }
@@ -81,6 +84,7 @@ impl Coordinator {
             },
             patterns: Rc::new(PatternCache::new(budget.matches_bytes()).into()),
             has_loaded: false,
+            withheld: Vec::new(),
             sweep_at: None,
         }
     }
@@ -94,10 +98,17 @@ impl Coordinator {
         catalogue: &Catalogue,
         clocks: &dyn Fn() -> Clocks,
     ) -> bool {
+        if self.withheld.extract_if(.., |gauges| gauges.if_open().is_some()).count() > 0 {
+            let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
+            Loader { table, placement, store, budget, clocks }.follow_truncations(catalogue);
+        }
         let began = clocks().now;
         if self.placement.partitions.load_at().is_none_or(|due| began < due) {
             return false;
         }
+        let all = catalogue.topics().iter().flat_map(|topic| &topic.partitions);
+        let withheld = all.filter(|it| it.gauges.is_withheld.load(Ordering::Relaxed));
+        self.withheld = withheld.map(|it| Arc::clone(&it.gauges)).collect();
         let partitions: Vec<usize> = self.placement.partitions.to_load().collect();
         let (table, placement, budget) = (&mut self.table, &mut self.placement, self.budget);
         let has_loaded =

@@ -247,7 +247,7 @@ impl Loader<'_> {
 
     /// Lowers committed offsets that lie beyond a log truncation. Leader epochs change only when a
     /// log opens, so once per load suffices. Nothing is written: a reload gives the same result.
-    fn follow_truncations(&mut self, catalogue: &Catalogue) {
+    pub fn follow_truncations(&mut self, catalogue: &Catalogue) {
         let (mut ends, mut lowered) = (HashMap::new(), 0);
         loop {
             let mut unknown = HashMap::new();

@@ -15,6 +15,7 @@ use crate::metadata::rights::Rights;
 use crate::protocol::topics::ConfigSource;
 use crate::server::config::KafkaConfig;
 use crate::server::config::security::Service;
+use crate::server::topic_config::remembered::is_remembered;
 use crate::server::topic_config::{SettingKind, SettingRow, broker_name, kind_of};
 use crate::server::topics::{AlterPlan, Topics};
 
@@ -213,7 +214,8 @@ pub(super) fn replace<I: Io>(
     let planned = asked.map(|(asked, is_once)| {
         let (kind, name) = (asked.resource_type, &asked.resource_name);
         let own = admin.topics.file().find(name).map(|topic| topic.configs.keys());
-        let mut changes: Changes = own.into_iter().flatten().map(|k| (k.clone(), None)).collect();
+        let own = own.into_iter().flatten().filter(|name| !is_remembered(name));
+        let mut changes: Changes = own.map(|name| (name.clone(), None)).collect();
         changes.extend(asked.configs.iter().cloned().map(|one| (one.name, one.value)));
         (kind, name, plan(admin, kind, name, |_| is_once.map(|()| changes)))
     });

@@ -1,67 +1,7 @@
 //! Rejects contradictory topic settings. The message gives both names, values and sources.
 
-use super::effective::{Layer, Values};
-use super::value::Value;
-use crate::policy::FlushPolicy;
+use super::effective::Values;
 use crate::policy::tiering::TieringMode;
-use crate::types::Micros;
-
-/// Kafka's settings that define a flush policy together.
-pub(super) const KAFKAS_FLUSH: [&str; 2] = ["flush.messages", "flush.ms"];
-
-/// Maps Kafka's `flush.messages` and `flush.ms` to a flush policy. `i64::MAX` means "never".
-fn policy_of(messages: i64, ms: i64) -> FlushPolicy {
-    let time = Micros((ms as u64).saturating_mul(1000));
-    match (messages, ms) {
-        (1, _) => FlushPolicy::Each,
-        // With 0 ms every acked record must be durable, which the default policy guarantees.
-        (_, 0) => FlushPolicy::default(),
-        (i64::MAX, i64::MAX) => FlushPolicy::Os,
-        (i64::MAX, _) => FlushPolicy::Interval(time),
-        (_, i64::MAX) => FlushPolicy::Records(messages as u64),
-        _ => FlushPolicy::RecordsOrInterval { records: messages as u64, time },
-    }
-}
-
-/// The flush policy that a layer sets. `flush.policy` takes precedence over Kafka's settings.
-pub(super) fn flush_of(given: &Layer) -> Option<FlushPolicy> {
-    if let Some(Value::Policy(policy)) = given.get("flush.policy") {
-        return Some(*policy);
-    }
-    kafkas_flush_of(given)
-}
-
-/// The flush policy that Kafka's settings in a layer stand for.
-fn kafkas_flush_of(given: &Layer) -> Option<FlushPolicy> {
-    let int = |name| match given.get(name) {
-        Some(Value::Int(number)) => Some(*number),
-        _ => None,
-    };
-    let (messages, ms) = (int("flush.messages"), int("flush.ms"));
-    if messages.is_none() && ms.is_none() {
-        return None;
-    }
-    Some(policy_of(messages.unwrap_or(i64::MAX), ms.unwrap_or(i64::MAX)))
-}
-
-/// Rejects a layer whose `flush.policy` differs from what Kafka's flush settings stand for. Equal
-/// ones pass, and so do Kafka's defaults, because tools send back all that was described.
-fn one_flush(given: &Layer) -> Result<(), String> {
-    let Some(policy) = given.get("flush.policy") else { return Ok(()) };
-    if kafkas_flush_of(given).is_none_or(|kafkas| Value::Policy(kafkas) == *policy) {
-        return Ok(());
-    }
-    for name in KAFKAS_FLUSH {
-        if let Some(Value::Int(value)) = given.get(name)
-            && *value != i64::MAX
-        {
-            return Err(format!(
-                "flush.policy {policy} and {name} {value} both set the flush policy: use one"
-            ));
-        }
-    }
-    Ok(())
-}
 
 /// Formats a setting as `name value (source)`.
 fn shown(values: &Values, name: &str) -> String {
@@ -69,13 +9,7 @@ fn shown(values: &Values, name: &str) -> String {
 }
 
 /// Returns the first contradiction as an error.
-pub(super) fn check_conflicts(
-    server: &Layer,
-    topic: &Layer,
-    values: &Values,
-) -> Result<(), String> {
-    one_flush(server)?;
-    one_flush(topic)?;
+pub(super) fn check_conflicts(values: &Values) -> Result<(), String> {
     let (low, high) = ("min.compaction.lag.ms", "max.compaction.lag.ms");
     if values.int(low) > values.int(high) {
         let (low, high) = (shown(values, low), shown(values, high));
@@ -112,11 +46,6 @@ pub(super) fn check_tiering_change(
 ) -> Result<(), String> {
     let (enable, deletes) = ("remote.storage.enable", after.tiering_mode() == TieringMode::Delete);
     if before.is_on(enable) && !after.is_on(enable) && !deletes {
-        if before.is_on("remote.acks") {
-            return Err(format!(
-                "remote.acks has implied the copy: to keep it, also set {enable}=true"
-            ));
-        }
         return Err(format!(
             "{}: to delete the topic's copies, and the records that are only there, also set \
              remote.log.delete.on.disable=true; to stop copying and keep them, set \

@@ -12,6 +12,10 @@ use crate::policy::compaction::CompactionConfig;
 use crate::policy::prealloc::Prealloc;
 use crate::policy::tiering::{TieringConfig, TieringMode};
 use crate::protocol::topics::ConfigSource;
+use crate::types::Micros;
+
+/// Kafka's upper bounds on the unflushed records.
+pub(super) const KAFKAS_FLUSH: [&str; 2] = ["flush.messages", "flush.ms"];
 
 /// The settings that one layer defines.
 pub(super) type Layer = BTreeMap<&'static str, Value>;
@@ -56,6 +60,28 @@ impl Values {
         is_own.then(|| {
             format!("max.message.bytes={wanted} counts as {segment}: a batch must fit in a segment")
         })
+    }
+
+    /// Tightens the flush policy until it meets Kafka's flush settings. `i64::MAX` is no bound.
+    pub fn apply_flush_bounds(&mut self) {
+        let [records, ms] =
+            KAFKAS_FLUSH.map(|name| Some(self.int(name) as u64).filter(|it| *it < i64::MAX as u64));
+        let policy = self.flush().within(records, ms.map(|ms| Micros(ms.saturating_mul(1000))));
+        if policy != self.flush() {
+            let is_own = KAFKAS_FLUSH.iter().any(|name| self.source(name) == ConfigSource::Topic);
+            let source = if is_own { ConfigSource::Topic } else { self.source("flush.policy") };
+            self.0.insert("flush.policy", (Value::Policy(policy), source));
+        }
+    }
+
+    /// In a pair, a topic has `remote.acks` unless a setting stands in the way.
+    pub fn apply_pair(&mut self) {
+        if self.source("remote.acks") == ConfigSource::Default
+            && self.tiering_mode() == TieringMode::Copy
+            && self.flush().promises_durable()
+        {
+            self.0.insert("remote.acks", (Value::Flag(true), ConfigSource::Server));
+        }
     }
 
     /// `remote.acks` implies the copy, and a flush policy that acks durably: only durable records

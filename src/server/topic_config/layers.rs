@@ -1,12 +1,13 @@
-//! Resolves each topic setting from three layers: topic override, server default, built-in default.
+//! Resolves each topic setting from four layers: the topic's override, the server's default, the
+//! default that the topic remembers, and the built-in one.
 
 use std::collections::BTreeMap;
 
 use ringlog_kafka::stored::is_internal_topic;
 
-use super::checks::KAFKAS_FLUSH;
-use super::effective::{Layer, Values};
-use super::table::{SETTINGS, Setting, find};
+use super::effective::{KAFKAS_FLUSH, Layer, Values};
+use super::remembered::{self, COPY, PAIRED, REMOTE_ACKS, StoredSettings, is_remembered};
+use super::table::{SETTINGS, Setting, built_in, find};
 use super::value::Value;
 use super::{checks, notices};
 use crate::log::LogConfig;
@@ -14,39 +15,62 @@ use crate::messages::TopicSettings;
 use crate::metadata::catalogue::TopicEntry;
 use crate::protocol::topics::ConfigSource;
 
-/// The settings that define the flush policy together.
-const FLUSH: [&str; 3] = ["flush.messages", "flush.ms", "flush.policy"];
+/// The stored override that gives a topic the built-in value, whatever the server's default is.
+pub(super) const BUILT_IN: &str = "default";
 
-/// The stored form of [`Value::Never`]. Versions up to 0.3 stored the number, which keeps its
-/// meaning: the policy `os`.
-const NEVER_STORED: &str = "default";
+/// A topic's stored settings, parsed.
+#[derive(Default)]
+struct TopicLayers {
+    /// `None` stands for [`BUILT_IN`].
+    own: BTreeMap<&'static str, Option<Value>>,
+    remembered: Layer,
+    is_paired: bool,
+    /// Each override that is unknown or invalid, with the reason.
+    invalid: Vec<(String, String)>,
+}
 
-fn merge(server: &Layer, topic: &Layer) -> Values {
-    let topics_flush = checks::flush_of(topic);
-    let own_flush = topics_flush.is_some();
-    let mut values = BTreeMap::new();
-    for setting in SETTINGS {
-        let name = setting.name;
-        let own = topic.get(name).map(|value| (value.clone(), ConfigSource::Topic));
-        // A topic that overrides one flush setting replaces the server's whole policy.
-        let covered = own_flush && FLUSH.contains(&name);
-        let servers = server.get(name).filter(|_| !covered);
-        let value = own
-            .or_else(|| servers.map(|value| (value.clone(), ConfigSource::Server)))
-            .unwrap_or_else(|| {
-                let default = setting.kind.parse(setting.default);
-                (default.expect("a default is a value"), ConfigSource::Default)
-            });
-        values.insert(name, value);
+impl TopicLayers {
+    /// Without a bucket, what the topic remembers of its copy waits for one.
+    fn parse(stored: &StoredSettings, has_store: bool) -> TopicLayers {
+        let is_paired = has_store && stored.contains_key(PAIRED);
+        let mut layers = TopicLayers { is_paired, ..TopicLayers::default() };
+        for (name, text) in stored.iter().filter(|(name, _)| !is_remembered(name)) {
+            let parsed = match text.as_str() {
+                BUILT_IN => find(name).map(|setting| (setting.name, None)),
+                _ => parse(name, text).map(|(name, value)| (name, Some(value))),
+            };
+            match parsed {
+                Ok((name, value)) => _ = layers.own.insert(name, value),
+                Err(why) => layers.invalid.push((format!("{name}={text}"), why)),
+            }
+        }
+        let usable = remembered::defaults(stored)
+            .filter(|(name, _)| has_store || ![COPY, REMOTE_ACKS].contains(name));
+        layers.remembered.extend(usable.filter_map(|(name, text)| parse(name, text).ok()));
+        layers
     }
-    let flush = topics_flush.map(|policy| (policy, ConfigSource::Topic));
-    let servers = || checks::flush_of(server).map(|policy| (policy, ConfigSource::Server));
-    if let Some((policy, source)) = flush.or_else(servers) {
-        values.insert("flush.policy", (Value::Policy(policy), source));
+
+    fn merge(&self, server: &Layer) -> Values {
+        let value = |name: &'static str| match self.own.get(name) {
+            Some(own) => own.clone().map(|value| (value, ConfigSource::Topic)),
+            // A topic's own flush policy replaces the server's bounds too.
+            None if KAFKAS_FLUSH.contains(&name) && self.own.contains_key("flush.policy") => None,
+            None => {
+                let servers = server.get(name).or_else(|| self.remembered.get(name));
+                servers.map(|value| (value.clone(), ConfigSource::Server))
+            }
+        };
+        let all = SETTINGS.iter().map(|&Setting { name, .. }| {
+            (name, value(name).unwrap_or_else(|| (built_in(name), ConfigSource::Default)))
+        });
+        let mut values = Values(all.collect());
+        values.apply_flush_bounds();
+        if self.is_paired {
+            values.apply_pair();
+        }
+        values.apply_remote_acks();
+        values
     }
-    let mut values = Values(values);
-    values.apply_remote_acks();
-    values
 }
 
 /// A setting as `ringlog topic describe` shows it.
@@ -103,17 +127,6 @@ pub(crate) fn canonical(name: &str, text: &str) -> Result<String, String> {
     parse(name, text).map(|(_, value)| value.to_string())
 }
 
-/// Like [`canonical`], for a topic's override that was stored as `before`.
-pub(crate) fn stored_override(
-    name: &str,
-    text: &str,
-    before: Option<&String>,
-) -> Result<String, String> {
-    let value = canonical(name, text)?;
-    let is_never = KAFKAS_FLUSH.contains(&name) && value == Value::Never.to_string();
-    Ok(if is_never && before != Some(&value) { NEVER_STORED.to_owned() } else { value })
-}
-
 /// Checks that a topic setting exists. The error suggests the closest name.
 pub(crate) fn known_name(name: &str) -> Result<(), String> {
     find(name).map(|_| ())
@@ -123,17 +136,6 @@ fn parse(name: &str, text: &str) -> Result<(&'static str, Value), String> {
     let setting = find(name)?;
     let value = setting.kind.parse(text).map_err(|why| format!("{name}: {why}"))?;
     Ok((setting.name, value))
-}
-
-fn parse_stored(name: &str, text: &str) -> Result<(&'static str, Value), String> {
-    match KAFKAS_FLUSH.into_iter().find(|flush| *flush == name && text == NEVER_STORED) {
-        Some(name) => Ok((name, Value::Never)),
-        None => parse(name, text),
-    }
-}
-
-fn parse_all(texts: &BTreeMap<String, String>) -> Result<Layer, String> {
-    texts.iter().map(|(name, text)| parse_stored(name, text)).collect()
 }
 
 /// The server's defaults for topic settings.
@@ -147,80 +149,109 @@ pub(crate) struct TopicDefaults {
 impl TopicDefaults {
     /// Fails for the same reasons as [`TopicDefaults::resolve`].
     pub fn new(base: LogConfig, texts: &BTreeMap<String, String>) -> Result<TopicDefaults, String> {
-        let mut given = parse_all(texts)?;
-        let values = merge(&given, &Layer::new());
+        let given = texts.iter().map(|(name, text)| parse(name, text));
+        let mut given = given.collect::<Result<Layer, _>>()?;
+        let values = TopicLayers::default().merge(&given);
         let segment = values.int("segment.bytes");
         if values.int("max.message.bytes") > segment {
             given.insert("max.message.bytes", Value::Int(segment));
         }
-        checks::check_conflicts(&given, &Layer::new(), &merge(&given, &Layer::new()))?;
+        checks::check_conflicts(&values)?;
         Ok(TopicDefaults { base, given })
     }
 
     /// The settings of a topic without overrides.
     pub fn settings(&self) -> TopicSettings {
-        merge(&self.given, &Layer::new()).settings(&self.base)
+        self.values(&StoredSettings::new()).settings(&self.base)
     }
 
-    /// Notices about defaults that have no effect, or an unexpected one.
+    /// Notices about defaults that have no effect on a new topic.
     pub fn notices(&self) -> Vec<String> {
-        let values = merge(&self.given, &Layer::new());
-        let mut notices = notices::of(&values, ConfigSource::Server, self.has_store());
-        notices.extend(notices::of_flush(&self.given, &values));
-        notices
+        let mut new = StoredSettings::new();
+        remembered::set(&mut new, &remembered::default_key(COPY), true);
+        notices::of(&self.values(&new), ConfigSource::Server, self.has_store())
     }
 
-    fn has_store(&self) -> bool {
+    /// Returns true if a topic is compacted. The cleaner asks this of all topics in each round, so it
+    /// resolves no other setting.
+    pub fn compacts(&self, stored: &StoredSettings) -> bool {
+        const NAME: &str = "cleanup.policy";
+        let servers = || self.given.get(NAME).map(Value::to_string);
+        let remembered = || stored.get(&remembered::default_key(NAME)).cloned();
+        let policy = stored.get(NAME).cloned().or_else(servers).or_else(remembered);
+        policy.is_some_and(|policy| policy.contains("compact"))
+    }
+
+    pub(super) fn has_store(&self) -> bool {
         self.base.tiering.has_store
     }
 
+    pub(super) fn given(&self) -> &Layer {
+        &self.given
+    }
+
+    /// A topic's effective values. Its invalid overrides are left out.
+    pub(super) fn values(&self, stored: &StoredSettings) -> Values {
+        let mut values = TopicLayers::parse(stored, self.has_store()).merge(&self.given);
+        values.cap_batch_size();
+        values
+    }
+
     /// Applies a topic's overrides. Fails if one is unknown, invalid or contradictory.
-    pub fn resolve(
-        &self,
-        overrides: &BTreeMap<String, String>,
-    ) -> Result<EffectiveSettings, String> {
-        let topic = parse_all(overrides)?;
-        let mut values = merge(&self.given, &topic);
-        let notices: Vec<String> = values.cap_batch_size().into_iter().collect();
-        checks::check_conflicts(&self.given, &topic, &values)?;
-        if values.is_on("remote.acks") && !self.has_store() {
-            return Err("remote.acks=true needs a server with --remote".into());
+    pub fn resolve(&self, stored: &StoredSettings) -> Result<EffectiveSettings, String> {
+        let mut topic = TopicLayers::parse(stored, self.has_store());
+        if let Some((_, why)) = topic.invalid.drain(..).next() {
+            return Err(why);
         }
+        let mut values = topic.merge(&self.given);
+        let notices: Vec<String> = values.cap_batch_size().into_iter().collect();
+        checks::check_conflicts(&values)?;
         Ok(self.effective(&topic, &values, notices))
     }
 
-    /// Checks that a topic's overrides may change from `before` to `after`. `has_evicted` is true
-    /// if some of its records are only in the object store.
+    /// Checks that a new topic may have these settings. Stored ones must open without a bucket too.
+    pub fn check_new(&self, stored: &StoredSettings) -> Result<(), String> {
+        if self.has_store() {
+            Ok(())
+        } else {
+            self.check_change(&StoredSettings::new(), stored, false)
+        }
+    }
+
+    /// Checks that a topic's settings may change from `before` to `after`. `has_evicted` is true if
+    /// some of its records are only in the object store.
     pub fn check_change(
         &self,
-        before: &BTreeMap<String, String>,
-        after: &BTreeMap<String, String>,
+        before: &StoredSettings,
+        after: &StoredSettings,
         has_evicted: bool,
     ) -> Result<(), String> {
-        if !self.has_store() {
-            return Ok(());
+        let (before, after) = (self.values(before), self.values(after));
+        if self.has_store() {
+            return checks::check_tiering_change(&before, &after, has_evicted);
         }
-        let values = |overrides: &BTreeMap<String, String>| {
-            let valid = overrides.iter().filter_map(|(name, text)| parse_stored(name, text).ok());
-            merge(&self.given, &valid.collect())
-        };
-        checks::check_tiering_change(&values(before), &values(after), has_evicted)
+        match [REMOTE_ACKS, COPY].into_iter().find(|it| after.is_on(it) && !before.is_on(it)) {
+            Some(name) => Err(format!("{name}=true needs a server with --remote")),
+            None => Ok(()),
+        }
     }
 
     fn effective(
         &self,
-        topic: &Layer,
+        topic: &TopicLayers,
         values: &Values,
         mut notices: Vec<String>,
     ) -> EffectiveSettings {
         notices.extend(notices::of(values, ConfigSource::Topic, self.has_store()));
-        notices.extend(notices::of_flush(topic, values));
+        let given = |own: &Option<Value>, default: &str| {
+            own.as_ref().map_or_else(|| default.to_owned(), Value::to_string)
+        };
         let rows = SETTINGS.iter().map(|&Setting { name, default, .. }| SettingRow {
             name,
             value: values.get(name).to_string(),
             source: values.source(name),
             default,
-            given: topic.get(name).map(Value::to_string),
+            given: topic.own.get(name).map(|own| given(own, default)),
         });
         let settings = values.settings(&self.base);
         EffectiveSettings { settings, rows: rows.collect(), notices }
@@ -228,17 +259,12 @@ impl TopicDefaults {
 
     /// Like `resolve`, but skips invalid overrides with a notice. One bad setting, from an edited
     /// file or changed server defaults, must not cost an existing topic its flush policy.
-    pub fn resolve_lenient(&self, overrides: &BTreeMap<String, String>) -> EffectiveSettings {
-        let (mut topic, mut broken) = (Layer::new(), Vec::new());
-        for (name, text) in overrides {
-            match parse_stored(name, text) {
-                Ok((name, value)) => _ = topic.insert(name, value),
-                Err(why) => broken.push(format!("{name}={text} is ignored: {why}")),
-            }
-        }
-        let mut values = merge(&self.given, &topic);
+    pub fn resolve_lenient(&self, stored: &StoredSettings) -> EffectiveSettings {
+        let topic = TopicLayers::parse(stored, self.has_store());
+        let ignored = topic.invalid.iter().map(|(given, why)| format!("{given} is ignored: {why}"));
+        let (mut broken, mut values) = (Vec::from_iter(ignored), topic.merge(&self.given));
         broken.extend(values.cap_batch_size());
-        if let Err(why) = checks::check_conflicts(&self.given, &topic, &values) {
+        if let Err(why) = checks::check_conflicts(&values) {
             broken.push(format!("settings contradict each other: {why}"));
         }
         self.effective(&topic, &values, broken)
@@ -310,6 +336,8 @@ mod tests {
             if setting.name.ends_with(".level") {
                 let codec = setting.name.split('.').nth(1).expect("a codec");
                 topic = vec![(setting.name, "7"), ("compression.type", codec)];
+            } else if KAFKAS_FLUSH.contains(&setting.name) {
+                topic.push(("flush.policy", "os"));
             } else if setting.effect == Effect::None("a partition has one replica here") {
                 topic = vec![];
             } else if setting.kind == super::super::value::SettingKind::Flag {
@@ -338,26 +366,31 @@ mod tests {
     }
 
     #[test]
-    fn kafkas_flush_settings_are_the_policy_that_promises_the_same() {
-        for (given, policy) in [
-            (&[("flush.messages", "1")][..], "each"),
-            (&[("flush.messages", "1000")], "records:1000"),
-            (&[("flush.ms", "1000")], "interval:1s"),
-            (&[("flush.ms", "0")], "group"),
-            (&[("flush.ms", "9223372036854775807")], "os"),
-            (&[("flush.messages", "9223372036854775807")], "os"),
-            (&[("flush.messages", "5"), ("flush.ms", "20ms")], "records:5,interval:20ms"),
-            (&[("flush.messages", "5"), ("flush.ms", "0")], "group"),
+    fn kafkas_flush_settings_only_ever_add_flushes() {
+        const NEVER: &str = "9223372036854775807";
+        for (base, given, policy) in [
+            ("group", &[("flush.ms", "1000")][..], "group"),
+            ("group", &[("flush.messages", NEVER)], "group"),
+            ("each", &[("flush.messages", "1000")], "each"),
+            ("os", &[("flush.ms", NEVER)], "os"),
+            ("os", &[("flush.messages", "1")], "group"),
+            ("os", &[("flush.messages", "1000")], "records:1000"),
+            ("os", &[("flush.ms", "1000")], "interval:1s"),
+            ("os", &[("flush.messages", "5"), ("flush.ms", "20ms")], "records:5,interval:20ms"),
+            ("os", &[("flush.messages", "5"), ("flush.ms", "0")], "group"),
+            ("interval:10ms", &[("flush.ms", "1000")], "interval:10ms"),
+            ("interval:10ms", &[("flush.messages", "5")], "records:5,interval:10ms"),
+            ("bytes:1MiB", &[("flush.ms", "1000")], "group"),
         ] {
-            let resolved = defaults(&[("flush.policy", "bytes:1MiB")]).resolve(&texts(given));
-            let resolved = resolved.expect("valid");
-            assert_eq!(resolved.settings.log.flush.to_string(), policy, "{given:?}");
-            assert_eq!(row(&resolved, "flush.policy"), (policy.into(), ConfigSource::Topic));
-            let servers = defaults(given);
-            assert_eq!(servers.settings().log.flush.to_string(), policy);
-            let own = servers.resolve(&texts(&[("flush.policy", "os")])).expect("valid");
+            let base = [("flush.policy", base)];
+            let both = [&base[..], given].concat();
+            for (server, topic) in [(&base[..], given), (&both, &[]), (&[], &both)] {
+                let resolved = defaults(server).resolve(&texts(topic)).expect("valid");
+                assert_eq!(resolved.settings.log.flush.to_string(), policy, "{server:?} {topic:?}");
+                assert_eq!(row(&resolved, "flush.policy").0, policy);
+            }
+            let own = defaults(&both).resolve(&texts(&[("flush.policy", "os")])).expect("valid");
             assert_eq!(own.settings.log.flush, FlushPolicy::Os);
-            assert_eq!(row(&own, given[0].0).1, ConfigSource::Default, "no longer the server's");
         }
     }
 
@@ -382,7 +415,6 @@ mod tests {
                 &[("min.compaction.lag.ms", "2"), ("max.compaction.lag.ms", "1")][..],
                 ["min.compaction.lag.ms 2 (topic)", "max.compaction.lag.ms 1 (topic)"],
             ),
-            (&[("flush.policy", "os"), ("flush.ms", "5")], ["flush.policy os", "flush.ms 5"]),
             (
                 &[("remote.storage.enable", "true"), ("local.retention.ms", "8days")],
                 ["local.retention.ms 691200000", "retention.ms 604800000"],
@@ -402,7 +434,8 @@ mod tests {
     fn one_setting_that_cannot_be_does_not_cost_a_topic_its_others() {
         let given = texts(&[
             ("flush.policy", "each"),
-            ("flush.ms", "7"),
+            ("min.compaction.lag.ms", "2"),
+            ("max.compaction.lag.ms", "1"),
             ("segment.bytes", "4096"),
             ("segment.ms", "soon"),
             ("gone.setting", "1"),

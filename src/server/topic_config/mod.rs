@@ -3,15 +3,18 @@
 
 mod checks;
 mod effective;
+mod inheritance;
 mod layers;
 mod notices;
 #[cfg(test)]
 mod reference;
+pub(crate) mod remembered;
 mod table;
 mod value;
 
-pub(super) use layers::{
-    EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name, stored_override,
+pub(super) use inheritance::{
+    Inheritance, carry_over, is_opted_out, keep_state_retention, kept_defaults, on_set,
 };
+pub(super) use layers::{EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name};
 pub(super) use table::{INTERNAL_TOPIC_SETTINGS, broker_name, kind_of, with_effect};
 pub(super) use value::SettingKind;

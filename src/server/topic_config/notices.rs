@@ -1,11 +1,8 @@
 //! Notices for settings that have no effect in ringlog. They are still accepted and stored, so that
-//! a topic can move from Kafka and back with all its settings. Settings that have more effect than
-//! in Kafka get a notice too.
+//! a topic can move from Kafka and back with all its settings.
 
-use super::checks::KAFKAS_FLUSH;
-use super::effective::{Layer, Values};
+use super::effective::Values;
 use super::table::{Effect, SETTINGS};
-use super::value::Value;
 use crate::protocol::topics::ConfigSource;
 
 /// Returns the notices for values that come from `source`. `has_store` is true with `--remote`.
@@ -29,28 +26,6 @@ pub(super) fn of(values: &Values, source: ConfigSource, has_store: bool) -> Vec<
         }
     }
     notices
-}
-
-/// Returns a notice if Kafka's flush settings in the layer `given` turn durable acks off, or might
-/// be expected to. On a broker they can only add flushes.
-pub(super) fn of_flush(given: &Layer, values: &Values) -> Option<String> {
-    let own = || KAFKAS_FLUSH.into_iter().filter_map(|name| Some((name, given.get(name)?)));
-    let named: Vec<_> = own().map(|(name, value)| format!("{name}={value}")).collect();
-    if named.is_empty() || given.contains_key("flush.policy") {
-        return None;
-    }
-    let (named, policy) = (named.join(" with "), values.flush());
-    if own().all(|(_, value)| *value == Value::Never) {
-        return Some(format!(
-            "{named} is the default and has no effect: the server's flush.policy={policy} applies"
-        ));
-    }
-    (!policy.promises_durable()).then(|| {
-        format!(
-            "{named} means flush.policy={policy}: acks do not wait for the disk, so a power cut \
-             can lose acked records. Remove the setting for the default policy"
-        )
-    })
 }
 
 /// Returns the reason why a setting of tiered storage has no effect, if any.

@@ -28,8 +28,8 @@ compression.type: The codec of stored batches. `producer` keeps the producer's, 
 compression.zstd.level: The level with which the server recompresses batches to zstd.
 delete.retention.ms: Compaction keeps a tombstone for this long, so that consumers can see it.
 file.delete.delay.ms: The files of a deleted segment stay on the disk for this long.
-flush.messages: It sets the flush policy to this bound, which [can turn durable acks \
-    off](../durability.md).
+flush.messages: At most this many acked records are unflushed. A durable `flush.policy` meets \
+    that anyway, and a weaker one is tightened.
 flush.ms: The same for a bound in time.
 flush.policy: It decides [what an ack means](../durability.md#flush-policies).
 index.interval.bytes: The offset index gets an entry after this many bytes of records.
@@ -45,10 +45,12 @@ message.timestamp.type: A record's timestamp is its producer's, or the time of i
 min.cleanable.dirty.ratio: A log is compacted once this share of it has not been compacted yet.
 min.compaction.lag.ms: Compaction leaves younger records alone.
 preallocate: Segments reserve their space with `fallocate`, unless `--prealloc` asks for more.
-remote.acks: Acks [wait for the bucket](../failover.md#acks-that-wait-for-the-bucket).
+remote.acks: Acks [wait for the bucket](../failover.md#acks-that-wait-for-the-bucket). It is on \
+    with `--standby-after`.
 remote.log.copy.disable: Copying and eviction pause.
 remote.log.delete.on.disable: It allows turning `remote.storage.enable` off, which deletes the copy.
-remote.storage.enable: The topic is [copied to the bucket](../tiering.md).
+remote.storage.enable: The topic is [copied to the bucket](../tiering.md). It is on for a topic \
+    that is created with `--remote`.
 retention.bytes: The oldest segments of a partition beyond this size are deleted. -1 is no limit.
 retention.ms: Segments whose records are all older are deleted. -1 keeps them for ever.
 segment.bytes: A segment rolls at this size.

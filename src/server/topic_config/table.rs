@@ -1,6 +1,6 @@
 //! The table of topic settings, with bounds and defaults: those of Kafka 4.x and ringlog's own.
 
-use super::value::{SettingKind, SettingUnit};
+use super::value::{SettingKind, SettingUnit, Value};
 use crate::text::did_you_mean;
 
 /// The effect of a setting in ringlog.
@@ -166,6 +166,12 @@ pub(crate) fn broker_name(name: &'static str) -> &'static str {
     let has_same_unit = |brokers: &str| brokers.ends_with(".ms") == name.ends_with(".ms");
     let found = SYNONYMS.iter().find(|(brokers, topics)| *topics == name && has_same_unit(brokers));
     found.map_or(name, |(brokers, _)| brokers)
+}
+
+/// The value of a setting that nobody has set.
+pub(super) fn built_in(name: &str) -> Value {
+    let setting = find(name).expect("a name of the table");
+    setting.kind.parse(setting.default).expect("a default is a value")
 }
 
 pub(crate) fn kind_of(name: &str) -> Option<SettingKind> {

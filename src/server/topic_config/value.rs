@@ -41,8 +41,6 @@ pub(super) enum Value {
     Flag(bool),
     Text(String),
     Policy(FlushPolicy),
-    /// Kafka's default for a flush setting, which a topic spells out. It sets no policy.
-    Never,
 }
 
 impl fmt::Display for Value {
@@ -54,7 +52,6 @@ impl fmt::Display for Value {
             Value::Flag(flag) => flag.fmt(f),
             Value::Text(text) => f.write_str(text),
             Value::Policy(policy) => policy.fmt(f),
-            Value::Never => i64::MAX.fmt(f),
         }
     }
 }

@@ -9,7 +9,8 @@ use crate::metadata::catalogue::TopicEntry;
 use crate::policy::FlushPolicy;
 use crate::server::context::Context;
 use crate::server::error::{AdminResult, invalid_config, storage_error};
-use crate::server::topic_config::{known_name, stored_override};
+use crate::server::topic_config::remembered::{INCOMPLETE, is_remembered};
+use crate::server::topic_config::{canonical, known_name, on_set};
 use crate::server::topic_file::StoredTopic;
 
 /// New values by setting name; `None` removes the override.
@@ -29,13 +30,19 @@ impl Topics {
         let mut topic = before.clone();
         for &(key, value) in changes {
             if let Some(value) = value {
-                let stored = stored_override(key, value, before.configs.get(key));
-                topic.configs.insert(key.to_owned(), stored.map_err(invalid_config)?);
-            } else if topic.configs.remove(key).is_none() && !before.configs.contains_key(key) {
-                // There is nothing to remove, but a mistyped name is still an error.
-                known_name(key).map_err(invalid_config)?;
+                topic
+                    .configs
+                    .insert(key.to_owned(), canonical(key, value).map_err(invalid_config)?);
+            } else {
+                // An unknown name may be removed from an edited file, but is otherwise a typo.
+                if key != INCOMPLETE && (is_remembered(key) || !before.configs.contains_key(key)) {
+                    known_name(key).map_err(invalid_config)?;
+                }
+                topic.configs.remove(key);
             }
+            on_set(&self.defaults, &mut topic.configs, key);
         }
+        self.inheritance.update(&self.defaults, name, &mut topic.configs);
         let mut gauges = entry.partitions.iter().map(|partition| partition.gauges.now());
         let has_evicted = gauges.any(|gauges| gauges.local_start > gauges.start);
         let checked = self.defaults.check_change(&before.configs, &topic.configs, has_evicted);
@@ -75,8 +82,9 @@ impl Topics {
         });
         // The shards do not read settings from the catalogue, so they keep their copies.
         self.set_catalogue(cx, self.catalogue().with(entries));
-        for (entry, effective) in &altered {
+        for ((entry, effective), topic) in altered.iter().zip(&topics) {
             effective.publish(entry);
+            self.table.open_accepted(cx, entry, topic, &effective.settings);
             for partition in &entry.partitions {
                 let settings = Box::new(effective.settings.clone());
                 cx.send(partition.shard, ToShard::Alter(partition.handle, settings));
@@ -86,20 +94,13 @@ impl Topics {
     }
 }
 
-/// Logs that a topic's settings have turned durable acks off. Kafka's responses have no field for a
-/// notice, and its flush settings do not look as if they could, so those get a warning.
+/// Logs that a topic's flush policy has turned durable acks off.
 pub(super) fn log_weaker_acks(topic: &StoredTopic, before: FlushPolicy, now: FlushPolicy) {
-    if !before.promises_durable() || now.promises_durable() {
-        return;
-    }
-    let weaker = format!(
-        "topic {} has flush.policy={now} instead of {before}, so a power cut can lose acked \
-         records",
-        topic.name
-    );
-    if topic.configs.contains_key("flush.policy") {
-        tracing::info!("{weaker}");
-    } else {
-        tracing::warn!("{weaker}; `ringlog topic describe {}` shows why", topic.name);
+    if before.promises_durable() && !now.promises_durable() {
+        tracing::info!(
+            "topic {} has flush.policy={now} instead of {before}, so a power cut can lose acked \
+             records",
+            topic.name
+        );
     }
 }

@@ -23,7 +23,7 @@ use crate::metadata::catalogue::TopicEntry;
 use crate::server::context::Context;
 use crate::server::dirs::{CreationSyncs, DirFailure, NewPartition, syncfs_pays};
 use crate::server::error::{AdminError, AdminResult, invalid_config, storage_error};
-use crate::server::topic_config::{EffectiveSettings, stored_override};
+use crate::server::topic_config::{EffectiveSettings, canonical, on_set};
 use crate::server::topic_file::{StoredTopic, random_id, topic_id};
 use crate::types::{Handle, ShardId};
 
@@ -56,9 +56,11 @@ impl Topics {
         }
         let mut configs = BTreeMap::new();
         for (key, value) in overrides {
-            let stored = stored_override(key, value, None).map_err(invalid_config)?;
-            configs.insert(key.to_string(), stored);
+            configs.insert(key.to_string(), canonical(key, value).map_err(invalid_config)?);
+            on_set(&self.defaults, &mut configs, key);
         }
+        self.inheritance.begin(&self.defaults, name, &mut configs);
+        self.defaults.check_new(&configs).map_err(invalid_config)?;
         let settings = self.defaults.resolve(&configs).map_err(invalid_config)?;
         let topic = StoredTopic {
             name: name.to_owned(),

@@ -35,7 +35,7 @@ use uuid::Uuid;
 use super::context::Context;
 use super::dirs::{DataDirs, DirFailure};
 use super::error::{AdminResult, ControlError};
-use super::topic_config::{EffectiveSettings, TopicDefaults};
+use super::topic_config::{EffectiveSettings, Inheritance, TopicDefaults};
 use crate::errors::ErrorCode;
 use crate::format::identity::render_uuid;
 use crate::format::name::check_topic;
@@ -51,6 +51,7 @@ use partitions::{OpenOrders, PartitionTable};
 use queue::AdditionQueue;
 use store::TopicStore;
 
+pub(crate) use super::topic_config::remembered::INCOMPLETE;
 pub use super::topic_file::{Deleted, Directory, FILE_BYTES_MAX, FILE_NAME, NOWHERE};
 pub use super::topic_file::{StoredTopic, TopicFile};
 pub(super) use alter::AlterPlan;
@@ -82,6 +83,7 @@ pub(super) enum ChangeOutcome {
 
 pub(super) struct Topics {
     defaults: TopicDefaults,
+    inheritance: Inheritance,
     store: TopicStore,
     table: PartitionTable,
     /// The shards that the start has chosen, until it opens the partitions.
@@ -103,6 +105,8 @@ impl Topics {
         }
         let were_listed = !file.topics.is_empty();
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
+        let inheritance = Inheritance::of(&cx.config);
+        startup::remember_defaults(&mut cx.config, &mut file, &defaults, &inheritance);
         let leaders = leaders::choose(cx, &file, were_listed);
         let mut store = TopicStore::open(&mut cx.disk, &cx.dirs.online_paths(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;
@@ -111,6 +115,7 @@ impl Topics {
         let groups = GroupsLink::new(cx.config.clone(), cx.shards.clone());
         Ok(Topics {
             defaults,
+            inheritance,
             store,
             table,
             leaders,
@@ -233,9 +238,11 @@ impl Topics {
         self.store.file()
     }
 
-    /// The settings of a topic without overrides.
+    /// The settings of a new topic without overrides.
     pub fn default_settings(&self) -> EffectiveSettings {
-        self.defaults.resolve_lenient(&BTreeMap::new())
+        let mut configs = BTreeMap::new();
+        self.inheritance.begin(&self.defaults, "", &mut configs);
+        self.defaults.resolve_lenient(&configs)
     }
 
     pub fn settings(&self, name: &str) -> EffectiveSettings {
@@ -273,11 +280,8 @@ impl Topics {
     /// The partitions that the log cleaner may compact.
     pub fn compacted_logs(&self, dirs: &DataDirs) -> Vec<ToCompact> {
         let (file, mut logs) = (self.file(), Vec::new());
-        let is_default = self.defaults.settings().log.compacted;
         for StoredTopic { name, id, configs, .. } in &file.topics {
-            let policy = configs.get(adoption::CLEANUP_POLICY);
-            let is_compacted = policy.map_or(is_default, |policy| policy.contains("compact"));
-            if !is_compacted || file.compaction_paused.contains(id) {
+            if !self.defaults.compacts(configs) || file.compaction_paused.contains(id) {
                 continue;
             }
             let Some(entry) = self.catalogue().topic(name) else { continue };

@@ -3,16 +3,19 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::adoption;
 use super::leaders::NewLeader;
+use crate::io::Io;
 use crate::log::{LastLeader, Visibility};
-use crate::messages::{PartitionSpec, ToShard};
+use crate::messages::{PartitionSpec, ToShard, TopicSettings};
 use crate::metadata::catalogue;
 use crate::metadata::catalogue::{Catalogue, PartitionEntry, STATE_NAMES, TopicEntry};
 use crate::policy::place::PartitionCounts;
 use crate::server::context::Context;
 use crate::server::dirs::Unservable;
+use crate::server::topic_config::remembered::incomplete_partitions;
 use crate::server::topic_config::{EffectiveSettings, TopicDefaults};
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::types::{Handle, ShardId};
@@ -28,6 +31,8 @@ pub(super) struct PartitionTable {
     loads: PartitionCounts,
     unservable: Unservable,
     offline: HashMap<Handle, String>,
+    /// The partitions that stay closed until a person accepts the loss of their records.
+    withheld: HashMap<Handle, Box<PartitionSpec>>,
     /// The leaders of the previous run, until the start has stored the new ones.
     last_leaders: HashMap<Handle, LastLeader>,
 }
@@ -43,6 +48,7 @@ impl PartitionTable {
             loads,
             unservable,
             offline,
+            withheld: HashMap::new(),
             last_leaders,
         }
     }
@@ -73,7 +79,7 @@ impl PartitionTable {
     ) -> (TopicEntry, OpenOrders) {
         let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
         let TopicEntry { mut partitions, tiering, .. } = existing.cloned().unwrap_or_default();
-        let mut orders = Vec::new();
+        let (mut orders, incomplete) = (Vec::new(), incomplete_partitions(&topic.configs));
         for (index, NewLeader { shard, last }) in (partitions.len() as u32..).zip(leaders) {
             self.loads.add(shard.0.into());
             let handle = catalogue::handle(self.allocate_index(), file.generation);
@@ -103,12 +109,13 @@ impl PartitionTable {
                     }),
                     None,
                 ),
-                Err(why) => {
-                    tracing::error!("{name}-{index} stays offline: {why}");
-                    entry.gauges.set_offline();
-                    self.set_offline(handle, why.clone());
-                    ToShard::Offline { handle, why: why.into() }
+                Err(why) => self.keep_offline(name, &entry, why),
+            };
+            let order = match order {
+                ToShard::Open(spec, _) if incomplete.contains(&index) => {
+                    self.withhold(&entry, spec)
                 }
+                order => order,
             };
             orders.push((shard, order));
             partitions.push(entry);
@@ -118,6 +125,47 @@ impl PartitionTable {
         let entry = TopicEntry { name: name.clone(), id, configs, partitions, tiering };
         effective.publish(&entry);
         (entry, orders)
+    }
+
+    fn keep_offline(&mut self, topic: &str, entry: &PartitionEntry, why: String) -> ToShard {
+        tracing::error!("{topic}-{} stays offline: {why}", entry.index);
+        entry.gauges.set_offline();
+        self.set_offline(entry.handle, why.clone());
+        ToShard::Offline { handle: entry.handle, why: why.into() }
+    }
+
+    fn withhold(&mut self, entry: &PartitionEntry, spec: Box<PartitionSpec>) -> ToShard {
+        let why = format!(
+            "a takeover or a restore has found no complete copy of it, so acked records may be \
+             missing. To serve it without them, run `ringlog topic alter {} --accept-loss`. The \
+             former owner can then salvage them",
+            spec.topic
+        );
+        entry.gauges.is_withheld.store(true, Ordering::Relaxed);
+        let order = self.keep_offline(&spec.topic, entry, why);
+        self.withheld.insert(entry.handle, spec);
+        order
+    }
+
+    /// Opens those partitions of a topic whose loss a person has accepted.
+    pub fn open_accepted<I: Io>(
+        &mut self,
+        cx: &mut Context<I>,
+        entry: &TopicEntry,
+        topic: &StoredTopic,
+        settings: &TopicSettings,
+    ) {
+        let incomplete = incomplete_partitions(&topic.configs);
+        for partition in entry.partitions.iter().filter(|it| !incomplete.contains(&it.index)) {
+            let Some(mut spec) = self.withheld.remove(&partition.handle) else { continue };
+            tracing::info!("{}-{}: its loss is accepted", topic.name, partition.index);
+            spec.settings = settings.clone();
+            self.offline.remove(&partition.handle);
+            partition.gauges.is_withheld.store(false, Ordering::Relaxed);
+            // The shard serves clients, so it must not wait for the drive.
+            let log = spec.recover(&mut cx.disk.blocking());
+            cx.send(partition.shard, ToShard::Open(spec, Some(log.into())));
+        }
     }
 
     pub fn take_last_leaders(&mut self) -> HashMap<Handle, LastLeader> {
@@ -137,6 +185,7 @@ impl PartitionTable {
             self.free_indexes.push(catalogue::handle_index(partition.handle) as u32);
             self.loads.remove(partition.shard.0.into());
             self.offline.remove(&partition.handle);
+            self.withheld.remove(&partition.handle);
             self.unservable.remove(&(topic.name.clone(), partition.index));
         }
     }
@@ -149,6 +198,7 @@ impl PartitionTable {
         for (topic, &PartitionEntry { index, handle, shard, .. }) in all(&self.catalogue) {
             if cx.dirs.place(topic, index) == Some(at) {
                 self.offline.insert(handle, why.to_owned());
+                self.withheld.remove(&handle);
                 cx.send(shard, ToShard::Offline { handle, why: why.into() });
             }
         }

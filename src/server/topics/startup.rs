@@ -1,7 +1,7 @@
 //! Reconciles the topic file with the partitions on disk, before any log is opened: adopts unknown
 //! partitions, completes interrupted creations, and replays the journals.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::Path;
 
 use ringlog_kafka::stored::OFFSETS_TOPIC;
@@ -23,7 +23,9 @@ use crate::server::dirs::{
     DataDirs, DirResult, FoundPartition, ReplayThreads, ReplayedJournal, Unservable, syncfs_pays,
 };
 use crate::server::error::{ControlError, path_error};
-use crate::server::topic_config::TopicDefaults;
+use crate::server::topic_config::{
+    Inheritance, TopicDefaults, keep_state_retention, kept_defaults,
+};
 use crate::server::topic_file::{FILE_NAME, NOWHERE, StoredTopic, TopicFile, random_id, topic_id};
 
 /// The number of distinct partition handles.
@@ -37,6 +39,29 @@ pub(super) fn topic_defaults(config: &ServerConfig) -> Result<TopicDefaults, Con
         .map_err(|why| path_error(Path::new("--topic-default"), why))?;
     defaults.notices().iter().for_each(|notice| tracing::warn!("--topic-default {notice}"));
     Ok(defaults)
+}
+
+/// Stores this run's defaults with each topic, and logs those that outlast their flag.
+pub(super) fn remember_defaults(
+    config: &mut ServerConfig,
+    file: &mut TopicFile,
+    defaults: &TopicDefaults,
+    inheritance: &Inheritance,
+) {
+    let mut kept = BTreeMap::<String, usize>::new();
+    for StoredTopic { name, configs, .. } in &mut file.topics {
+        inheritance.update(defaults, name, configs);
+        keep_state_retention(&mut config.kafka, name, configs);
+        for (name, value) in kept_defaults(defaults, configs) {
+            *kept.entry(format!("{name}={value}")).or_default() += 1;
+        }
+    }
+    for (default, topics) in kept {
+        tracing::info!(
+            "--topic-default {default} is no longer given, but the topics that had it keep it \
+             ({topics}). To change that, give another value"
+        );
+    }
 }
 
 /// Fails if a partition has records that a server without `--remote` could not serve. An unreadable

@@ -23,15 +23,17 @@ fn outgrow_copy(site: &Site, keys: &str) -> Server {
     server
 }
 
+/// Returns true if the stop says that the bucket has all records.
 #[track_caller]
-fn assert_copy_stays(site: &Site, mut server: Server, keys: &str) {
+fn assert_copy_stays(site: &Site, mut server: Server, keys: &str) -> bool {
     let copied = || BucketCopy::last(site).keys().join("");
     wait_until(&server, "the difference is reported", || {
         assert_eq!(copied(), keys);
         server.log_text().contains("the copy is left as it is")
     });
-    assert!(server.stop().success());
+    let is_copied = server.stop().success();
     assert_eq!(copied(), keys);
+    is_copied
 }
 
 #[test]
@@ -40,7 +42,7 @@ fn a_log_that_was_cut_replaces_its_copy_only_on_request_and_keeps_the_evicted_pa
     let path = site.path("a/t-0").join(file_name(1, FileKind::Log));
     let log = std::fs::File::options().write(true).open(path).unwrap();
     log.set_len(log.metadata().unwrap().len() / 2).unwrap();
-    assert_copy_stays(&site, outgrow_copy(&site, "xy"), "abc");
+    assert!(!assert_copy_stays(&site, outgrow_copy(&site, "xy"), "abc"), "it lacks a record");
 
     let request = site.path("a/t-0/ringlog-remote.replace");
     std::fs::write(&request, "").unwrap();

@@ -9,7 +9,7 @@ use super::history::{History, wait_for_state};
 use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, FENCE, ROOT, edit_root, has_records, split_tick, tick_key};
-use super::upload::{alter, copied_site, create, fill, put, roll, try_put, wait_for};
+use super::upload::{NO_COPY, alter, copied_site, create, fill, put, roll, try_put, wait_for};
 use crate::support::process::Server;
 use crate::support::s3::{Fault, Request};
 
@@ -218,7 +218,7 @@ fn a_lost_tick_ends_a_restore_at_the_cut_before_it_and_the_owner_repairs_it() {
         put_in_ticks(&server, 0, "a");
         site.s3.inject(|request| request.is_commit().then_some(Fault::Hang));
         // The next start completes this commit. A later one would name the lost tick.
-        server.client().create_topic("other", 1, &[]).unwrap();
+        server.client().create_topic("other", 1, &[NO_COPY]).unwrap();
         wait_until(&server, "a commit hangs", || site.s3.count(|it| it.fault.is_some()) > 0);
         put_in_ticks(&server, 1, "bc");
         server.kill();

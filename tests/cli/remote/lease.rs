@@ -13,7 +13,7 @@ use super::acks::append;
 use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, serving};
-use super::upload::create;
+use super::upload::{LOCAL_ACKS, create};
 use crate::aborted::{assert_committed, read, send};
 use crate::support::kafka::produce;
 use crate::support::ports::free_address;
@@ -50,7 +50,7 @@ fn an_owner_that_wakes_after_a_takeover_answers_nothing_that_waited_in_its_socke
 fn an_owner_whose_ticks_are_stuck_on_the_line_keeps_its_lease() {
     let site = Site::new();
     let owner = first_owner(&site, ANY_PORT, &SOON);
-    create(&owner, &[]);
+    create(&owner, &[LOCAL_ACKS]);
     let standby = following(&site, "b", ANY_PORT, &SOON);
     site.s3.inject(|it| (it.is_tick() || it.is_commit()).then_some(Fault::Pause));
     append(&owner, "t", "a1");

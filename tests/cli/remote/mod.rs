@@ -3,6 +3,7 @@
 mod access;
 mod acks;
 mod bucket;
+mod defaults;
 mod divergence;
 mod drives;
 mod fencing;

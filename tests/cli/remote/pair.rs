@@ -11,7 +11,7 @@ use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, get, promote, serving};
 use super::stored::has_records;
-use super::upload::{alter, create};
+use super::upload::{NO_COPY, alter, create};
 use crate::aborted::{assert_committed, read, send};
 use crate::support::ports::free_address;
 use crate::support::process::Server;
@@ -60,7 +60,7 @@ fn status_and_promote_name_the_topics_that_a_takeover_would_empty() {
     let (site, metrics) = (Site::new(), free_address());
     let mut owner = site.serve("a", &[]);
     create(&owner, &[]);
-    owner.client().create_topic("uncopied", 2, &[]).unwrap();
+    owner.client().create_topic("uncopied", 2, &[NO_COPY]).unwrap();
     append(&owner, "t", "a1");
     assert!(owner.stop().success());
     let _standby = following(&site, "b", ANY_PORT, &["--metrics", &metrics]);

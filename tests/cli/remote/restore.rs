@@ -54,7 +54,7 @@ fn filled(site: &Site) -> Server {
     let evicted = "--config local.retention.bytes=0 --config file.delete.delay.ms=0";
     ask(&server, &format!("topic create events --partitions 2 {TIERED} {evicted}"));
     ask(&server, &format!("topic create prices {TIERED} --config cleanup.policy=compact"));
-    ask(&server, "topic create scratch --config flush.ms=7");
+    ask(&server, "topic create scratch --config remote.storage.enable=false --config flush.ms=7");
     for round in 0..3 {
         for topic in ["events", "prices"] {
             assert_eq!(produce(site, &server, &format!("{topic} --partition 0")), 0);
@@ -175,6 +175,7 @@ fn a_group_resumes_at_the_restored_end_and_no_producer_id_is_reused() {
     site.s3.heal();
     assert_eq!(restore(&site, "new", &["--force"]).0, 0);
     let mut server = site.serve("new", &[]);
+    ask(&server, "topic alter events --accept-loss");
     for topic in ["events --partition 0", "scratch", "events --partition 0", "scratch"] {
         assert_eq!(produce(&site, &server, topic), 0);
     }

@@ -15,7 +15,7 @@ use super::standby::{
 };
 use super::stored::FENCE;
 use super::stores::segment_key;
-use super::upload::{alter, copied_site, create, fill, try_put, wait_for};
+use super::upload::{NO_COPY, alter, copied_site, create, fill, try_put, wait_for};
 use crate::aborted::{read, send};
 use crate::support::ports::free_address;
 use crate::support::process::Server;
@@ -63,7 +63,7 @@ fn the_lost_offsets_are_logged_and_their_records_can_be_produced_again() {
     create(&owner, &[]);
     let client = owner.client();
     client.create_topic("whole", 1, &[("remote.storage.enable", "true")]).unwrap();
-    client.create_topic("uncopied", 1, &[]).unwrap();
+    client.create_topic("uncopied", 1, &[NO_COPY]).unwrap();
     fill(&owner, "ab|c");
     ["whole", "uncopied"].iter().for_each(|topic| append(&owner, topic, "x"));
     wait_for(&owner, "the segment is committed", |it| it.segments_end == 2);
@@ -243,7 +243,7 @@ fn salvage_brings_back_no_deleted_record_and_no_value_that_a_later_one_has_repla
     let site = Site::new();
     let owner = first_owner(&site, ANY_PORT, &[]);
     create(&owner, &[("cleanup.policy", "compact")]);
-    owner.client().create_topic("uncopied", 1, &[]).unwrap();
+    owner.client().create_topic("uncopied", 1, &[NO_COPY]).unwrap();
     append(&owner, "uncopied", "x y z");
     let server = format!("--server={}", owner.addresses[0]);
     let delete = ["topic", "delete-records", "uncopied", "--partition=0", "--before=2", &server];

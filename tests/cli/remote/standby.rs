@@ -12,7 +12,7 @@ use super::restore::{restore, wait_for_copy};
 use super::salvage::fenced_dirs;
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, FENCE};
-use super::upload::{alter, create, fill, wait_for};
+use super::upload::{LOCAL_ACKS, NO_COPY, alter, create, fill, wait_for};
 use crate::aborted::{assert_committed, read, send};
 use crate::support::ports::free_address;
 use crate::support::process::Server;
@@ -128,7 +128,7 @@ fn a_fenced_owner_stops_and_as_a_standby_keeps_nothing_if_nothing_is_lost() {
 fn a_restart_of_the_owner_does_not_cost_the_topics_without_a_copy() {
     let site = Site::new();
     let mut owner = first_owner(&site, ANY_PORT, &[]);
-    owner.client().create_topic("t", 1, &[]).unwrap();
+    owner.client().create_topic("t", 1, &[NO_COPY]).unwrap();
     append(&owner, "t", "a1");
     let standby = following(&site, "b", ANY_PORT, &["--standby-after", "1h"]);
     assert!(owner.stop().success());
@@ -143,7 +143,7 @@ fn an_outage_stops_the_owners_acks_but_is_no_reason_for_its_exit_or_a_takeover()
     for fault in [Fault::Status(403), Fault::Hang] {
         let (site, metrics) = (Site::new(), free_address());
         let owner = first_owner(&site, ANY_PORT, &[&SOON[..], &["--metrics", &metrics]].concat());
-        create(&owner, &[]);
+        create(&owner, &[LOCAL_ACKS]);
         let standby = following(&site, "b", ANY_PORT, &SOON);
         let mut idle = TcpStream::connect(&owner.addresses[0]).unwrap();
         site.s3.inject(move |_| Some(fault));
@@ -185,7 +185,7 @@ fn an_owner_that_starts_during_an_outage_says_that_it_is_the_owner_and_names_the
 }
 
 #[test]
-fn an_offline_partition_with_remote_acks_stops_the_owners_acks_at_a_consistent_cut() {
+fn an_offline_partition_stays_in_the_cut_only_while_it_has_remote_acks() {
     let site = Site::new();
     let owner = site.serve("a", &[]);
     create(&owner, &[REMOTE_ACKS]);
@@ -193,14 +193,11 @@ fn an_offline_partition_with_remote_acks_stops_the_owners_acks_at_a_consistent_c
     owner.kill();
     let unreadable = site.path("a/t-0/partition.metadata");
     std::fs::remove_file(&unreadable).and_then(|()| std::fs::create_dir(&unreadable)).unwrap();
-    let mut owner = site.stand_by("a", ANY_PORT, &SOON);
-    await_line(&owner, "refuses all clients: the logs cannot be read for their copy");
-    owner.stop();
-    let owner = site.serve("a", &[]);
-    await_line(&owner, "t-0 is offline, so the bucket stays at its last consistent cut");
+    let (owner, ticks) = (site.serve("a", &[]), site.s3.ticks());
+    wait_until(&owner, "ticks continue", || site.s3.ticks() > ticks + 3);
     assert!(BucketCopy::last(&site).is_in_cut);
     alter(&owner, &[("remote.acks", "false")]);
-    wait_until(&owner, "ticks continue", || !BucketCopy::last(&site).is_in_cut);
+    wait_until(&owner, "it leaves the cut", || !BucketCopy::last(&site).is_in_cut);
 }
 
 #[test]
@@ -229,7 +226,7 @@ fn a_standby_that_fell_behind_the_deletions_and_dies_in_its_takeover_completes_i
 fn only_the_owner_is_ready_and_a_standby_has_metrics() {
     let (site, a, b) = (Site::new(), free_address(), free_address());
     let owner = site.serve("a", &["--metrics", &a]);
-    owner.client().create_topic("uncopied", 3, &[]).unwrap();
+    owner.client().create_topic("uncopied", 3, &[NO_COPY]).unwrap();
     let standby = following(&site, "b", ANY_PORT, &["--metrics", &b]);
     let status = |address, path| get(address, path)[9..12].to_owned();
     assert_eq!(
@@ -243,10 +240,9 @@ fn only_the_owner_is_ready_and_a_standby_has_metrics() {
     assert!(get(&b, "/metrics").contains("\nringlog_standby_stale_seconds "));
     assert!(restore(&site, "b", &["--force"]).2.contains("is in use"));
     promote(&site, "b", &["--force"]).unwrap();
-    let standby = serving(standby);
+    let _successor = serving(standby);
     wait_for_state(&owner, "fenced");
     assert_eq!([status(&a, "/readyz"), status(&b, "/readyz")], ["503", "200"]);
-    assert_eq!(standby.lines("topic uncopied was not copied").len(), 1);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::restore::{restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, get};
 use super::stored::has_records;
-use super::upload::{alter, copied_site, create, roll, wait_for};
+use super::upload::{LOCAL_ACKS, alter, copied_site, create, roll, wait_for};
 use crate::aborted::read;
 use crate::support::ports::free_address;
 use crate::support::s3::{Fault, Request};
@@ -179,7 +179,7 @@ fn retention_frees_a_bucket_that_refuses_ticks() {
 fn an_owner_serves_in_a_bucket_that_refuses_every_write_and_names_the_remedy() {
     let site = Site::new();
     let owner = first_owner(&site, ANY_PORT, &["--standby-after", "4s"]);
-    create(&owner, &[]);
+    create(&owner, &[LOCAL_ACKS]);
     site.s3.inject(|it| (it.method == "PUT").then_some(OVER_QUOTA));
     let challenges =
         || site.s3.count(|it| it.request.method == "GET" && it.request.key.contains("/probe-"));
@@ -237,7 +237,7 @@ fn deletions_that_keep_failing_show_in_the_status_until_they_work() {
 fn renewals_of_the_lease_do_not_prolong_a_stop_whose_last_tick_hangs() {
     let site = Site::new();
     let mut owner = first_owner(&site, ANY_PORT, &SOON);
-    create(&owner, &[]);
+    create(&owner, &[LOCAL_ACKS]);
     site.s3.inject(|it| it.is_tick().then_some(Fault::Hang));
     append(&owner, "t", "a1");
     let renewals =

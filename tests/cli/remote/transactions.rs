@@ -2,7 +2,7 @@
 
 use ringlog_client::Isolation;
 
-use super::restore::{restore, wait_for_copy};
+use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::stored::BucketCopy;
 use super::upload::{alter, create, wait_for};
@@ -143,13 +143,13 @@ fn a_restore_aborts_what_is_open_outside_the_cut_whatever_the_coordinator_did_la
         assert!(code == 0 && told.contains("aborted (markers: 2)"), "{told}");
         let wanted = if has_tail { "b1 e1" } else { "e1" };
         let server = site.serve("new", &COPY_ALL);
-        super::upload::alter(&server, &[("remote.log.copy.disable", "false")]);
+        ask(&server, "topic alter t --accept-loss --config remote.log.copy.disable=false");
         let mut one = producer(&server, "one");
         send(&mut one, "e1");
         one.commit().unwrap();
         assert_committed(&server, wanted);
         wait_for_copy(&site, &server);
-        assert_eq!(server.lines("ERROR"), [""; 0]);
+        assert_eq!(server.lines("ERROR"), server.lines("--accept-loss"));
         drop(one);
         server.kill();
         assert_eq!(restore(&site, "newer", &["--force"]).0, 0);

@@ -25,6 +25,8 @@ use crate::support::process::Server;
 use crate::support::s3::Fault;
 
 const ENABLE: &str = "remote.storage.enable";
+pub(super) const NO_COPY: (&str, &str) = (ENABLE, "false");
+pub(super) const LOCAL_ACKS: (&str, &str) = ("remote.acks", "false");
 pub(super) const EVICT: (&str, &str) = ("local.retention.bytes", "1");
 /// A compacted topic whose records are too young for the cleaner.
 pub(super) const UNCLEANED: [(&str, &str); 2] =

@@ -12,8 +12,8 @@ use tracing::info;
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
-    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, disk, pressure, reassignments,
-    remote_acks, standbys, topic_batches, wear,
+    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, defaults, disk, pressure,
+    reassignments, remote_acks, standbys, topic_batches, wear,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
 use crate::support::kafka::frame;
@@ -39,6 +39,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (2, alter_internal_topic),
     (1, alter_plain),
     (3, remote_acks::switch),
+    (3, remote_acks::stall_a_copy),
     (3, |it, _| it.spawn_alone(Role::Janitor, delete_records)),
     (1, recreate_plain),
     (5, topic_batches::start),
@@ -49,8 +50,9 @@ const ACTIONS: &[(u64, Action)] = &[
     (1, wear::kill_dir),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
     (4, pressure::hold_buffers),
-    (1, disturb_store),
+    (2, disturb_store),
     (2, disturb_standby),
+    (6, defaults::accept_losses),
     (1, |it, _| standbys::run_alone(&it.scene, it.prng.below(200))),
 ];
 
@@ -234,28 +236,51 @@ pub fn plain_settings(it: &mut Simulation) -> Vec<Change> {
         ("segment.bytes", Some(it.pick(&["1024", "4000", "100000"]))),
     ];
     // A topic without a copy may lose everything in a failover, which tests little.
-    let odds = if it.scene.is_plain_asynchronous { 6 } else { 2 };
-    if it.bucket.is_some() && it.prng.below(odds) > 0 {
+    let odds = if it.scene.is_plain_asynchronous { 3 } else { 2 };
+    if it.scene.is_plain_asynchronous
+        && it.scene.defaults.are_used
+        && it.scene.defaults.is_first_start.get()
+    {
+        settings.push(defaults::PAUSED);
+    } else if it.bucket.is_some() && it.prng.below(odds) > 0 {
         settings.extend(TIERED);
+    } else if it.bucket.is_some() && !it.scene.acks_remotely("plain") {
+        settings.push(it.pick(&[("remote.storage.enable", Some("false")), defaults::PAUSED]));
     }
     settings
 }
 
 fn alter_plain(it: &mut Simulation, _: &mut Server) {
-    let changes = plain_settings(it);
+    let mut changes = plain_settings(it);
+    // The ledger knows of no copy that ends.
+    if !changes.contains(&TIERED[0]) {
+        changes.retain(|(name, _)| !name.starts_with("remote."));
+    } else {
+        it.scene.defaults.forget_plain();
+    }
     alter(it, "plain", &changes);
 }
 
 /// Creates a topic, with those of the settings that have values.
 pub async fn create(scene: &Scene, name: &str, partitions: i32, settings: &[Change]) {
     let set = settings.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
-    let set = set.chain(scene.acks_remotely(name).then_some(("remote.acks", "true")));
+    let remote_acks = match scene.acks_remotely(name) {
+        true => (!scene.defaults.give_remote_acks(name)).then_some("true"),
+        false => scene.has_remote_acks.then_some("false"),
+    };
+    let set = set.chain(remote_acks.map(|value| ("remote.acks", value)));
     Client::new(&scene.network).create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
 }
 
 /// Tells the ledger of a topic that [`create`] has made, and that a tick has.
 pub fn note_created(scene: &Scene, name: &str, settings: &[Change]) {
     let is_copied = settings.contains(&("remote.storage.enable", Some("true")));
+    let is_first = scene.defaults.is_first_start.get();
+    // A later creation may meet an alteration that is still on its way.
+    scene
+        .defaults
+        .is_plain_paused
+        .update(|is| is || is_first && settings.contains(&defaults::PAUSED));
     scene.ledger().created(name, is_copied, scene.acks_remotely(name));
 }
 
@@ -274,6 +299,7 @@ fn recreate_plain(it: &mut Simulation, _: &mut Server) {
     it.spawn_alone(Role::Janitor, async move |scene: Rc<Scene>, _| {
         let mut client = Client::new(&scene.network);
         scene.ledger().next_life();
+        scene.defaults.forget_plain();
         let request =
             DeleteTopicsRequest { topic_names: vec!["plain".into()], ..Default::default() };
         let error_of = |response: &DeleteTopicsResponse| match response.responses[0].error_code {

@@ -7,7 +7,7 @@ use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog_wire::types::Micros;
 
 use super::{
-    KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, disk, maintenance, member,
+    KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, defaults, disk, maintenance, member,
     topic_batches, wear,
 };
 use crate::support::simulated::{Patience, Server};
@@ -62,6 +62,7 @@ impl Simulation {
     fn start_whole(&mut self) -> Server {
         for _ in 0..3 {
             let mut server = self.start(Micros::from_ms(5000)).unwrap();
+            defaults::accept_all(&self.scene, &mut server);
             if server.offline.is_empty() {
                 return server;
             }

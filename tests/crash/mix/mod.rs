@@ -3,7 +3,7 @@
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
-//! `remote_acks` switches it. `pressure` gives most processes tiny limits. `wear` damages
+//! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny limits. `wear` damages
 //! the files, and `maintenance` repairs and moves them.
 //!
 //! | Topic   | Has                                                                              |
@@ -20,6 +20,7 @@
 mod actions;
 mod audit;
 mod consumers;
+mod defaults;
 mod disk;
 mod final_check;
 mod ledger;
@@ -113,6 +114,7 @@ const SITUATIONS: &[&str] = &[
     "reads of moved partitions",
     "repairs",
     "resumed steps",
+    "starts with flags left out",
     "retired directories",
     "waits for a drive",
     "paced write-backs",
@@ -148,6 +150,9 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "rolls for index memory",
     "quiet intervals that must copy acks",
     "revocations",
+    "stalled copies",
+    "starts with flags left out",
+    "starts with withheld partitions",
     "stops that must copy acks",
     "switches to local acks",
     "switches to remote acks",
@@ -191,6 +196,7 @@ struct Scene {
     /// There are standbys, but "plain" is created without `remote.acks`.
     is_plain_asynchronous: bool,
     standbys: RefCell<Option<Standbys>>,
+    defaults: defaults::Defaults,
 }
 
 impl Scene {
@@ -271,6 +277,7 @@ impl Simulation {
                 has_remote_acks,
                 is_plain_asynchronous: has_remote_acks && seed % 2 == 1,
                 standbys,
+                defaults: defaults::Defaults::of(seed),
             }),
             world,
             tasks: Tasks::default(),
@@ -349,6 +356,7 @@ impl Simulation {
         });
         // On the older kernel, a direct write that extends its file needs an `fdatasync`.
         let minor = if flags.io.is_some() { self.pick(&[1, 18]) } else { 18 };
+        let is_paired = self.scene.has_remote_acks && self.scene.defaults.give_remote_acks("kept");
         let storage = on_ext4_of(Version::new(6, minor), flags);
         let options = Options {
             journal,
@@ -359,7 +367,8 @@ impl Simulation {
             flushes_commits: self.prng.below(3) == 0,
             storage,
             limits: pressure::draw_limits(self),
-            standby_after: (self.may_lease && self.prng.coin()).then_some("400ms"),
+            standby_after: (is_paired || self.may_lease && self.prng.coin()).then_some("400ms"),
+            topic_defaults: defaults::draw_flags(self),
             checkpoint_interval: Some(checkpoint_interval),
             stalls_per_mille: self.prng.below(30) as u32,
             ..self.options()
@@ -388,6 +397,7 @@ impl Simulation {
         self.scene.add("checkpoints during recovery", server.checkpoints_in_recovery);
         recovered.inspect_err(|Crashed| self.note_end(&server))?;
         reassignments::check_start(&self.scene, &server);
+        defaults::check_start(&self.scene, &server);
         Ok(server)
     }
 
@@ -409,9 +419,10 @@ impl Simulation {
         let (plain, scene) = (actions::plain_settings(self), Rc::clone(&self.scene));
         self.tasks.spawn(Role::Admin, async move {
             let kept = [("flush.policy", "os"), ("retention.ms", "-1"), ("segment.bytes", "4000")];
+            let own = kept.map(|(name, value)| (name, Some(value)));
+            let own = &own[if scene.defaults.are_used { 2 } else { 0 }..];
             actions::create(&scene, "t", 2, &t).await;
-            actions::create(&scene, "kept", 1, &kept.map(|(name, value)| (name, Some(value))))
-                .await;
+            actions::create(&scene, "kept", 1, own).await;
             actions::create(&scene, "plain", 2, &plain).await;
             actions::await_tick(&scene).await;
             for (name, settings) in [("t", &t[..]), ("kept", &[]), ("plain", &plain)] {
@@ -419,6 +430,7 @@ impl Simulation {
             }
         });
         self.tasks.finish(&mut server, Role::Admin).unwrap();
+        self.scene.defaults.is_first_start.set(false);
         self.world.kill();
     }
 
@@ -626,6 +638,8 @@ fn run_seeds(has_standbys: bool, situations: &[&str]) {
         }
         *coverage.entry("failed syncfs calls").or_default() +=
             with(&lines, "syncfs failed").len() as u64;
+        *coverage.entry("stalled copies").or_default() +=
+            with(&lines, "-0 is not copied: /").len() as u64;
         done.iter().flatten().for_each(|(name, count)| *coverage.entry(name).or_default() += count);
         done.is_err()
     };

@@ -13,8 +13,11 @@
 use std::future::pending;
 use std::rc::Rc;
 
+use ringlog_engine::io::Errno;
+use ringlog_engine::io::sim::{FaultEffect, On};
 use ringlog_kafka::Code;
 use ringlog_kafka::messages::IncrementalAlterConfigsResponse;
+use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use tracing::info;
 
 use super::actions::{await_tick, repair_store};
@@ -44,10 +47,25 @@ pub fn switch(it: &mut Simulation, server: &mut Server) {
     }
 }
 
+/// Makes the segments of one log with `remote.acks`, or of a coordinator, unreadable for a while. The
+/// ticks go on without it, and no transaction may tear or hang if a failover comes meanwhile.
+pub fn stall_a_copy(it: &mut Simulation, _: &mut Server) {
+    if it.scene.has_remote_acks && it.is_worn {
+        let topic = it.pick(&["t", "kept", "kept", OFFSETS_TOPIC, TRANSACTIONS_TOPIC]);
+        info!("the segments of {topic}-0 cannot be opened");
+        let (path, failure) = (format!("/{topic}-0/0"), FaultEffect::Fail(Errno::EIO));
+        it.world.faults(|faults| (0..12).for_each(|_| faults.plan(On::Open, &path, 1, failure)));
+    }
+}
+
 async fn set(scene: &Scene, topic: &str, is_on: bool) -> Result<(), Code> {
     info!("{topic} is to get remote.acks={is_on}");
     let value = if is_on { "true" } else { "false" };
-    let changes = [("remote.acks", Some(value)), ("remote.storage.enable", Some("true"))];
+    let mut changes = vec![("remote.acks", Some(value)), ("remote.storage.enable", Some("true"))];
+    if topic == "plain" {
+        scene.defaults.forget_plain();
+        changes.push(("remote.log.copy.disable", None));
+    }
     let error_of = |response: &IncrementalAlterConfigsResponse| response.responses[0].error_code;
     let releases = u64::from(!is_on && topic != "plain");
     scene.network.history.borrow_mut().releases_sent += releases;

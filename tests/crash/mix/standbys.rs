@@ -10,6 +10,7 @@ use ringlog_engine::io::sim::{Prng, World};
 use ringlog_wire::types::Micros;
 use tracing::info;
 
+use super::defaults::FOR_EVER;
 use super::{DIRS, Scene};
 use crate::support::simulated::Options;
 use crate::transactions::client::until;
@@ -52,6 +53,7 @@ impl Standbys {
         world.set_wall_ms(world.wall_ms() + self.prng.below(6000) as i64 - 3000);
         self.options.dirs.iter().for_each(|dir| world.make_dir_durably(dir));
         self.options.standby_after = Some(["60ms", "100ms", "300ms"][self.prng.below(3) as usize]);
+        self.options.topic_defaults = if self.prng.below(4) == 0 { FOR_EVER } else { &[] };
         let process = Some(SimulatedStandby::start(&world, &self.bucket, &self.options.config()));
         Machine { world, process, paused_until: Micros(0) }
     }
@@ -144,6 +146,7 @@ impl Standbys {
             self.reboot(1 - winner);
         }
         scene.network.history.borrow_mut().failovers += 1;
+        scene.defaults.on_failover();
         scene.count("failovers");
         scene.count_if(returns, "owners that return as standbys");
     }

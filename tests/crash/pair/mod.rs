@@ -38,7 +38,7 @@ use troubles::{Outcome, TROUBLES, Trouble};
 const DIRS: [&str; 2] = [DATA_DIR, "/second"];
 const STANDBY_AFTER_FLAG: &str = "400ms";
 const STANDBY_AFTER_MS: u64 = 400;
-/// All have a copy, and the first and the last have `remote.acks`. That is switched for the second.
+/// The first and the last have the defaults, so `remote.acks`. That is switched for the second.
 const TOPICS: [&str; 4] = ["remote", "local", "copied", "ledger"];
 const HAS_REMOTE_ACKS: [bool; 4] = [true, false, false, true];
 /// The native producer writes to this many of them, and each of Kafka's producers to these.
@@ -115,8 +115,8 @@ impl Pair {
         };
         pair.run_until("the first start", |it| it.machines[0].serving().is_some());
         for (name, has_remote_acks) in TOPICS.into_iter().zip(HAS_REMOTE_ACKS) {
-            let key = if has_remote_acks { "remote.acks" } else { "remote.storage.enable" };
-            let configs = vec![(key, "true"), ("retention.ms", "-1"), ("segment.bytes", "100000")];
+            let mut configs = vec![("retention.ms", "-1"), ("segment.bytes", "100000")];
+            configs.extend((!has_remote_acks).then_some(("remote.acks", "false")));
             let request = CreateRequest { name, partitions: 1, configs };
             pair.server().call_control(&request).unwrap().ok().unwrap();
         }

@@ -66,8 +66,8 @@ struct Simulation<'a> {
 impl Simulation<'_> {
     fn new(seed: u64, has_store: bool, coverage: &mut Coverage) -> Simulation<'_> {
         let (world, prng) = (World::new(seed), Prng::new(seed ^ 0x5e77));
-        Process::create_topic(&world, if has_store { &values::TIERED } else { &[] });
         let (model, bucket) = (Model::default(), has_store.then(SimulatedBucket::default));
+        Process::create_topic(&world, bucket.clone());
         Simulation { world, prng, model, bucket, coverage }
     }
 
@@ -331,7 +331,7 @@ fn a_half_removed_segment_of_an_interrupted_pass_raises_no_alarm() {
 #[test]
 fn the_model_test_alters_every_topic_setting() {
     let world = World::new(0);
-    Process::create_topic(&world, &[]);
+    Process::create_topic(&world, None);
     let mut process = Process::start(&world).unwrap();
     let names: Vec<String> = process.settings().into_keys().collect();
     let altered: Vec<&str> = values::VALUES.iter().map(|(name, _)| *name).collect();

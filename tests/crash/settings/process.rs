@@ -47,9 +47,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Leaves a data directory with the topic "t", after these changes and a clean stop.
-    pub fn create_topic(world: &World, changes: &[Change]) {
-        let (mut process, model) = (Process::start(world).unwrap(), &mut Model::default());
+    /// Leaves a data directory with the topic "t" after a clean stop. With a bucket, it is tiered.
+    pub fn create_topic(world: &World, bucket: Option<SimulatedBucket>) {
+        let (is_tiered, model) = (bucket.is_some(), &mut Model::default());
+        let mut process = Process::start_with(world, bucket).unwrap();
         let configs = vec![
             ("cleanup.policy", "compact"),
             ("min.cleanable.dirty.ratio", "0"),
@@ -57,7 +58,7 @@ impl Process {
             ("segment.bytes", "1024"),
         ];
         process.server.call_control(&CreateRequest { name: "t", partitions: 1, configs }).unwrap();
-        assert!(changes.is_empty() || process.try_alter(changes));
+        assert!(!is_tiered || process.try_alter(&super::values::TIERED));
         process.stop(model);
         world.kill();
     }

@@ -86,6 +86,7 @@ fn evicted_records_are_neither_compacted_nor_given_up_by_accident() {
     let off: Change = ("remote.storage.enable", Some("false"));
     assert!(!process.try_alter(&[compact]));
     assert!(!process.try_alter(&[off]));
-    assert!(!process.try_alter(&[("remote.storage.enable", None)]));
+    assert!(process.try_alter(&[("remote.storage.enable", None)]));
+    assert_eq!(process.settings()["remote.storage.enable"], "true");
     assert!(process.try_alter(&[off, compact, ("remote.log.delete.on.disable", Some("true"))]));
 }

@@ -39,7 +39,7 @@ pub const VALUES: &[(&str, &[&str])] = &[
     ("remote.copy.lag.ms", &["1"]),
     ("remote.log.copy.disable", &["true"]),
     ("remote.log.delete.on.disable", &["true"]),
-    ("remote.storage.enable", &["false", "true"]),
+    ("remote.storage.enable", &["false"]),
     ("retention.bytes", &["-1", "-1", "0", "4000"]),
     ("retention.ms", &["-1", "-1", "300", "3000"]),
     ("segment.bytes", &["1024", "1024", "2500", "20000"]),

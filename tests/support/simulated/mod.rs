@@ -63,6 +63,8 @@ pub struct Options {
     /// With it, the server has tiered storage.
     pub bucket: Option<SimulatedBucket>,
     pub standby_after: Option<&'static str>,
+    /// The values of `--topic-default`.
+    pub topic_defaults: &'static [&'static str],
     /// Without it, the control thread has no timers: the test checkpoints and removes files.
     pub checkpoint_interval: Option<Micros>,
     /// The probability that a shard is descheduled for a few flushes' time, in each step. The same
@@ -88,6 +90,7 @@ impl Default for Options {
             limits: Limits::default(),
             bucket: None,
             standby_after: None,
+            topic_defaults: &[],
             checkpoint_interval: None,
             stalls_per_mille: 0,
             step: Micros(200),
@@ -105,6 +108,7 @@ impl Options {
             remote_interval: self.bucket.as_ref().map(|_| interval.parse().unwrap()),
             group_join_delay: Some("0s".parse().unwrap()),
             group_session_timeout: Some(format!("{}us", GROUP_SESSION.0).parse().unwrap()),
+            topic_default: Some(self.topic_defaults.iter().map(|it| it.parse().unwrap()).collect()),
             standby: Some(self.standby_after.is_some()),
             standby_after: self.standby_after.map(|time| time.parse().unwrap()),
             ..Flags::default()

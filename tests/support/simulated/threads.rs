@@ -320,7 +320,10 @@ impl Threads {
 
     fn note(&mut self, message: &ToShard) {
         match message {
-            ToShard::Open(spec, _) => drop(self.specs.insert(spec.handle.0, (**spec).clone())),
+            ToShard::Open(spec, _) => {
+                self.specs.insert(spec.handle.0, (**spec).clone());
+                self.offline.remove(&spec.handle.0);
+            }
             ToShard::Offline { handle, why } => {
                 drop(self.offline.insert(handle.0, why.to_string()))
             }

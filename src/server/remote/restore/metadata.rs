@@ -1,7 +1,6 @@
 //! Writes the files that turn a replica into data directories. Nothing here is flushed: the restore
 //! ends with a `syncfs` of each.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
@@ -12,7 +11,8 @@ use super::error::{DamagePolicy, failed};
 use super::layout::{EPOCHS_FILE, epochs, has_coordinator, has_remote_acks};
 use super::replica::Replica;
 use super::replica_log::ReplicaLog;
-use super::transactions::{abort_marker, segment_of, takeover_record};
+use super::settings::Successor;
+use super::transactions::{abort_marker, segment_of, takeover_records};
 use crate::format::checkpoint::{EpochCache, EpochStart, OffsetRow, render_offsets};
 use crate::format::identity::{MetaProperties, render_partition_metadata, render_uuid};
 use crate::format::name::{FileKind, file_name};
@@ -26,7 +26,7 @@ use crate::server::producer_ids;
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
-use crate::server::topic_config::TopicDefaults;
+use crate::server::topic_config::remembered::{INCOMPLETE, StoredSettings};
 use crate::server::topic_file::placement::TopicPlacement;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
 
@@ -47,6 +47,9 @@ pub(crate) struct RestoredTopic {
     pub name: String,
     /// The log start and end offset of each partition, or `None` if it had no copy.
     pub partitions: Vec<Option<Range<i64>>>,
+    /// Some partitions stay offline until a person accepts that they may lack records.
+    pub is_withheld: bool,
+    settings: StoredSettings,
 }
 
 /// Seals each log's tail, and begins a segment after it. So a start scans no restored record.
@@ -55,6 +58,7 @@ pub(super) fn write_logs(
     url: &str,
     view: &BucketView,
     damage: &mut DamagePolicy,
+    successor: Successor<'_>,
 ) -> Result<RestoreReport, StoreError> {
     let (mut report, state) = (RestoreReport::default(), &view.head);
     let (has_coordinator, epoch) = (has_coordinator(state), state.journal.leader_epoch);
@@ -88,16 +92,18 @@ pub(super) fn write_logs(
             coordinator_logs
                 .extend((has_coordinator && topic.name == TRANSACTIONS_TOPIC).then_some(prefix));
         }
-        // No transaction continues in any other topic.
-        let may_continue = has_remote_acks || is_internal_topic(&topic.name);
-        let is_partial = report.outside_cut > outside_before;
-        partial_topics.extend((may_continue && is_partial).then_some(topic.name.as_str()));
-        report.topics.push(RestoredTopic { name: topic.name.clone(), partitions });
+        // The new server may give `remote.acks` to a topic whose acks have not waited so far.
+        let has_waited = has_remote_acks || is_internal_topic(&topic.name);
+        let is_partial = report.outside_cut > outside_before || !has_waited;
+        partial_topics.extend(is_partial.then_some(topic.name.as_str()));
+        let settings = successor.settings(topic, state);
+        let (name, is_withheld) = (topic.name.clone(), settings.contains_key(INCOMPLETE));
+        report.topics.push(RestoredTopic { name, partitions, is_withheld, settings });
     }
     let partial = damage.accepted.is_empty().then_some(&partial_topics[..]);
     // Even a server that has stopped cleanly may have run again without reaching the store.
     for prefix in &coordinator_logs {
-        write_active(replica.log(prefix), vec![takeover_record(partial)], epoch)?;
+        write_active(replica.log(prefix), takeover_records(partial), epoch)?;
     }
     Ok(report)
 }
@@ -161,7 +167,6 @@ pub(super) fn write_server_files(
     state @ BucketState { root, journal }: &BucketState,
     report: &RestoreReport,
     access: Option<&[u8]>,
-    defaults: Option<&TopicDefaults>,
 ) -> Result<(), StoreError> {
     let (dir, mut file, mut numbers) = (replica.first_dir(), TopicFile::default(), Vec::new());
     for (at, path) in replica.dirs().enumerate() {
@@ -173,12 +178,11 @@ pub(super) fn write_server_files(
     file.topics = root
         .topics
         .iter()
-        .map(|topic| {
-            let own = defaults.zip(journal.overrides.get(&topic.name));
-            let kept = own.and_then(|(defaults, own)| least_overrides(topic, own, defaults));
+        .zip(&report.topics)
+        .map(|(topic, restored)| {
             let logs = (0..topic.partitions.len() as u32).map(|index| topic.prefix(index));
             let dirs = file.numbers_of(logs.map(|log| numbers[replica.place_of(&log)]));
-            stored_topic(topic, kept.unwrap_or_else(|| all_overrides(topic)), dirs)
+            stored_topic(topic, restored.settings.clone(), dirs)
         })
         .collect();
     file.placements = root.topics.iter().filter_map(|topic| placement(topic, state)).collect();
@@ -208,40 +212,7 @@ fn placement(
     Some((topic.id.clone(), placement))
 }
 
-/// Returns the topic's own settings, and those for which the new server has another default. So a
-/// pair with equal flags changes nothing. Returns `None` if these do not give the same settings.
-fn least_overrides(
-    topic: &RootTopic,
-    own: &BTreeMap<String, String>,
-    defaults: &TopicDefaults,
-) -> Option<BTreeMap<String, String>> {
-    let effective = |overrides| defaults.resolve_lenient(overrides).to_restore();
-    let (here, mut overrides) = (effective(own), own.clone());
-    let differing = topic.settings.iter().filter(|(name, value)| here.get(*name) != Some(value));
-    overrides.extend(differing.map(|(name, value)| (name.clone(), value.clone())));
-    let is_valid = overrides == *own || defaults.resolve(&overrides).is_ok();
-    (is_valid && effective(&overrides) == topic.settings).then(|| overrides.clone())
-}
-
-/// The effective settings become the topic's own, so that the new server's defaults delete nothing.
-fn all_overrides(topic: &RootTopic) -> BTreeMap<String, String> {
-    let mut configs: BTreeMap<String, String> = topic.settings.clone();
-    if configs.contains_key("flush.policy") {
-        // The effective policy includes these two, and a topic must not set both.
-        configs.retain(|name, _| !["flush.messages", "flush.ms"].contains(&name.as_str()));
-    }
-    if configs.get("remote.storage.enable").is_none_or(|value| value != "true") {
-        // As a server's default this deleted nothing, but as the topic's own it would.
-        configs.remove("remote.log.delete.on.disable");
-    }
-    configs
-}
-
-fn stored_topic(
-    topic: &RootTopic,
-    configs: BTreeMap<String, String>,
-    dirs: Vec<u16>,
-) -> StoredTopic {
+fn stored_topic(topic: &RootTopic, configs: StoredSettings, dirs: Vec<u16>) -> StoredTopic {
     StoredTopic {
         name: topic.name.clone(),
         id: topic.id.clone(),

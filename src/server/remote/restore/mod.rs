@@ -12,6 +12,7 @@ mod lost;
 mod metadata;
 mod replica;
 mod replica_log;
+mod settings;
 mod takeover;
 mod transactions;
 

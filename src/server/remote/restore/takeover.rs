@@ -3,6 +3,7 @@
 use super::error::DamagePolicy;
 use super::metadata::{self, RestoreReport};
 use super::replica::Replica;
+use super::settings::Successor;
 use crate::format::checksum::crc32c;
 use crate::format::remote::ROOT_KEY;
 use crate::log::TAKEOVER_EPOCHS;
@@ -23,6 +24,7 @@ const PRODUCER_ID_MARGIN: i64 = 1 << 32;
 pub(crate) struct Takeover {
     committer: Committer,
     access: Option<bytes::Bytes>,
+    follows_takeover: bool,
 }
 
 impl Takeover {
@@ -48,6 +50,7 @@ impl Takeover {
             committer.manifests().values().flat_map(|it| &it.manifest).map(|it| &it.epochs);
         let epochs = manifests.chain(head.journal.tails.values().map(|tail| &tail.epochs));
         let newest = epochs.flatten().map(|it| it.epoch).fold(head.journal.leader_epoch, i32::max);
+        let follows_takeover = head.journal.leader_epoch > 0;
         head.journal.replaced_epoch = (!damage.accepts).then_some(head.journal.leader_epoch);
         for tail in head.journal.tails.values_mut() {
             tail.taken_at = tail.is_in_cut.then_some(tail.end);
@@ -66,7 +69,7 @@ impl Takeover {
         let access = read_access(store, view)
             .await
             .or_else(|error| damage.on_error(error).map(|()| Some(closed_file().into())))?;
-        Ok(Takeover { committer, access })
+        Ok(Takeover { committer, access, follows_takeover })
     }
 
     /// Sends no request. `defaults` are those of the server that will start, if that is known.
@@ -78,14 +81,10 @@ impl Takeover {
         mut damage: DamagePolicy,
         defaults: Option<&TopicDefaults>,
     ) -> Result<RestoreReport, CommitError> {
-        let mut report = metadata::write_logs(&mut replica, store.url(), view, &mut damage)?;
-        metadata::write_server_files(
-            &replica,
-            &view.head,
-            &report,
-            self.access.as_deref(),
-            defaults,
-        )?;
+        let successor = Successor { defaults, follows_takeover: self.follows_takeover };
+        let mut report =
+            metadata::write_logs(&mut replica, store.url(), view, &mut damage, successor)?;
+        metadata::write_server_files(&replica, &view.head, &report, self.access.as_deref())?;
         (report.downloaded_bytes, report.damage) = (replica.downloaded_bytes(), damage.accepted);
         replica.finish()?;
         self.committer.finish_restore().map(|()| report)

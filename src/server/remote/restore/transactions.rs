@@ -23,10 +23,22 @@ pub(super) fn abort_marker(producer: &ProducerEntry) -> Vec<u8> {
     marker.encode(producer.coordinator_epoch.max(0), host().wall_ms()).to_vec()
 }
 
-/// The record which tells the coordinator that the old server may have acked more than its log has.
-/// `partial` has the topics with an incomplete copy; `None` stands for any topic.
-pub(super) fn takeover_record(partial: Option<&[&str]>) -> Vec<u8> {
-    let list = partial.map(|topics| topics.join(",")).filter(|list| list.len() <= LIST_BYTES_MAX);
+/// The records which tell the coordinator that the old server may have acked more than its log has.
+/// `partial` has the topics whose copies may lack acked records; `None` stands for any topic.
+pub(super) fn takeover_records(partial: Option<&[&str]>) -> Vec<Vec<u8>> {
+    let Some(topics) = partial else { return vec![takeover_record(None)] };
+    let mut lists = vec![String::new()];
+    for topic in topics {
+        match lists.last_mut().expect("there is one from the start") {
+            list if list.is_empty() => list.push_str(topic),
+            list if list.len() + topic.len() < LIST_BYTES_MAX => list.extend([",", topic]),
+            _ => lists.push((*topic).to_owned()),
+        }
+    }
+    lists.into_iter().map(|list| takeover_record(Some(list))).collect()
+}
+
+fn takeover_record(list: Option<String>) -> Vec<u8> {
     let header = (PARTIAL_HEADER, list.as_deref().map(str::as_bytes));
     let (key, mut builder) =
         (TransactionRecord { id: TAKEOVER_ID.into(), value: None }.key(), BatchBuilder::new());

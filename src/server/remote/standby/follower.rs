@@ -189,9 +189,8 @@ impl<'a> Follower<'a> {
         if let Some(topics) = listed(&unprotected_topics(head)) {
             return Err(CommitError::Refused(format!(
                 "these topics have no copy in the bucket, or an outdated one, and would lose \
-                 records: {topics}. Set remote.storage.enable=true for them on the owner, or give \
-                 their records up with --force. With --standby-after, a silent owner is replaced \
-                 all the same"
+                 records: {topics}. Set remote.storage.enable=true for them on the owner, or take \
+                 over with --force. Those that have not opted out of the copy then stay offline"
             )));
         }
         let lagging = head.root.topics.iter().filter(|topic| {
@@ -346,11 +345,6 @@ impl<'a> Follower<'a> {
         };
         let replica = self.replica.take().expect("it was just updated");
         takeover.finish(store, &self.view, replica, damage, Some(&self.standby.topic_defaults))?;
-        for topic in unprotected_topics(&self.view.head) {
-            tracing::warn!(
-                "topic {topic} was not copied, or not up to date, so it may lack records"
-            );
-        }
         Ok(())
     }
 }
