@@ -3,7 +3,7 @@
 use std::fs;
 
 use ringlog_client::Isolation::ReadUncommitted;
-use ringlog_client::blocking::Client;
+use ringlog_client::blocking::Producer;
 
 use super::acks::append;
 use super::history::wait_for_state;
@@ -11,7 +11,7 @@ use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, first_owner, following, get, promote, serving};
 use super::upload::alter;
-use crate::aborted::{read, send};
+use crate::aborted::{assert_committed, producer, read, send};
 use crate::support::ports::free_address;
 use crate::support::process::Server;
 use crate::support::s3::Fault;
@@ -137,8 +137,7 @@ fn an_offline_partition_holds_up_no_other_and_is_whole_on_the_successor() {
         let flags = [&SOON[..], &["--metrics", &metrics]].concat();
         let owner = first_owner(&site, ANY_PORT, &flags);
         ["t", "other"].into_iter().for_each(|topic| create(&owner, topic, &[]));
-        let client = Client::connect(&owner.addresses[0]).unwrap();
-        let mut producer = client.producer("t").transactional_id("one").open().unwrap();
+        let mut producer = producer(&owner, "one");
         send(&mut producer, "a1");
         producer.commit().unwrap();
         owner.kill();
@@ -152,9 +151,51 @@ fn an_offline_partition_holds_up_no_other_and_is_whole_on_the_successor() {
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
         let successor = serving(site.stand_by("b", ANY_PORT, &SOON));
-        crate::aborted::assert_committed(&successor, "a1");
+        assert_committed(&successor, "a1");
         assert_eq!(ask(&successor, "consume other").lines().count(), 25);
     }
+}
+
+/// Begins a transaction in `t`, and then hides a partition's segment from the uploader.
+fn stall_in_transaction(site: &Site, partition: &str) -> (Server, Producer) {
+    let flags = ["--topic-default=remote.acks=true", "--flush-method=fdatasync"];
+    let owner = site.serve("a", &flags);
+    wait_for_state(&owner, "ok");
+    ["t", "other"].into_iter().for_each(|topic| create(&owner, topic, &[]));
+    let mut producer = producer(&owner, "one");
+    send(&mut producer, "a1");
+    wait_for_copy(site, &owner);
+    let segment = site.path(&format!("a/{partition}/{:020}.log", 0));
+    fs::rename(segment, site.path("away")).unwrap();
+    (owner, producer)
+}
+
+fn replace(site: &Site, owner: Server) -> Server {
+    let ticks = site.s3.ticks();
+    append(&owner, "other", "x");
+    wait_until(&owner, "more ticks follow", || site.s3.ticks() > ticks + 3);
+    owner.kill();
+    assert_eq!(restore(site, "b", &["--force"]).0, 0);
+    site.serve("b", &[])
+}
+
+#[test]
+fn a_successor_completes_a_commit_whose_marker_a_stalled_partition_has_kept_from_the_bucket() {
+    let site = Site::new();
+    let (owner, mut producer) = stall_in_transaction(&site, "t-0");
+    producer.commit().unwrap();
+    assert_committed(&replace(&site, owner), "a1");
+}
+
+#[test]
+fn no_marker_reaches_the_bucket_while_the_log_with_its_decision_stalls() {
+    let site = Site::new();
+    let (owner, mut producer) = stall_in_transaction(&site, "__transaction_state-0");
+    std::thread::spawn(move || producer.commit());
+    let durable = || owner.client().describe_topic("t").unwrap().partitions[0].durable;
+    wait_until(&owner, "the marker is written", || durable() == 2);
+    let successor = replace(&site, owner);
+    assert_eq!(successor.client().describe_topic("t").unwrap().partitions[0].durable, 1);
 }
 
 #[test]
