@@ -168,6 +168,9 @@ On a terminal, deleting an internal topic such as __consumer_offsets asks for a
 confirmation. Without a terminal it only prints a warning.")]
 struct Delete {
     name: String,
+    /// Delete an internal topic, such as __consumer_offsets, without a question.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -252,16 +255,16 @@ fn internal_contents(topic: &str) -> Option<&'static str> {
     INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, contents)| *contents)
 }
 
-/// Warns before records of an internal topic are deleted, and asks for confirmation on a terminal.
-pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
-    let Some(contents) = internal_contents(topic) else { return Ok(()) };
-    eprint_line(&format!(
-        "warning: {topic} holds {contents}; what is deleted from it is lost for good"
-    ));
+/// Asks before records of an internal topic are deleted. Without a terminal it refuses, because a
+/// script that deletes all listed topics would take these too.
+pub(super) fn confirm_deletion(topic: &str, force: bool) -> Result<(), Failure> {
+    let Some(contents) = internal_contents(topic).filter(|_| !force) else { return Ok(()) };
+    let danger = format!("{topic} holds {contents}; what is deleted from it is lost for good");
     let (stdin, mut stderr) = (std::io::stdin(), std::io::stderr());
     if !(stdin.is_terminal() && stderr.is_terminal()) {
-        return Ok(());
+        return Err(Failure(format!("{danger}. To delete it all the same, add --force")));
     }
+    eprint_line(&danger);
     write!(stderr, "Type 'yes' to delete it: ")?;
     let mut answer = String::new();
     stdin.read_line(&mut answer)?;
@@ -275,7 +278,7 @@ pub(super) fn confirm_deletion(topic: &str) -> Result<(), Failure> {
 
 fn delete(args: &Delete) -> Result<(), Failure> {
     let client = args.server.connect()?;
-    confirm_deletion(&args.name)?;
+    confirm_deletion(&args.name, args.force)?;
     client.delete_topic(&args.name).map_err(failed)?;
     print_line(&format!("deleted {}", args.name))
 }

@@ -24,6 +24,9 @@ pub struct DeleteRecords {
     /// The first offset to keep, or `end`.
     #[arg(long, value_name = "OFFSET", value_parser = before)]
     before: i64,
+    /// Delete from an internal topic, such as __consumer_offsets, without a question.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -55,7 +58,7 @@ fn before(text: &str) -> Result<i64, String> {
 
 pub fn delete(args: &DeleteRecords) -> Result<(), Failure> {
     let client = args.server.connect()?;
-    confirm_deletion(&args.topic)?;
+    confirm_deletion(&args.topic, args.force)?;
     partitions::selected(&client, &args.topic, args.partition)?.each(
         |partition| {
             // A request for `end` cannot be repeated, so each would take a new connection.

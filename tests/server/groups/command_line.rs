@@ -7,6 +7,7 @@ use ringlog_kafka::Code;
 use super::{OFFSETS, commit, data_dir, fetch, run, run_command};
 use crate::kafka::Served;
 use crate::support::needs;
+use crate::support::process::ringlog;
 
 /// Runs `ringlog` in a terminal of its own, and types `keys`.
 fn on_terminal(served: &Served, args: &str, keys: &str) -> (bool, String) {
@@ -67,11 +68,17 @@ fn on_a_terminal_the_groups_topic_is_hidden_and_deleted_only_after_a_confirmatio
 }
 
 #[test]
-fn a_script_sees_the_groups_topic_and_deletes_it_with_a_warning() {
+fn a_script_sees_the_groups_topic_and_deletes_it_only_by_force() {
     let served = Served::new(&[]);
     assert_eq!(commit(&mut served.connect(0), "g", "t", 1), Code::NONE);
     assert!(run(&served, &["topic", "list"], b"").contains(OFFSETS));
-    assert!(run(&served, &["topic", "delete", OFFSETS], b"").contains("all consumer groups"));
+    for action in [&["delete"][..], &["delete-records", "--before=end"]] {
+        let command = ringlog(&[&["topic"], action, &[OFFSETS]].concat());
+        let (is_ok, printed) = run_command(&served, command, b"");
+        assert!(!is_ok && printed.contains("add --force"), "{printed}");
+    }
+    assert_eq!(fetch(&served, "g", "t"), Ok(1));
+    run(&served, &["topic", "delete", OFFSETS, "--force"], b"");
     assert_eq!(fetch(&served, "g", "t"), Ok(-1));
     assert_eq!(commit(&mut served.connect(0), "g", "t", 2), Code::NONE);
     assert_eq!(fetch(&served.killed_and_restarted(), "g", "t"), Ok(2));
