@@ -22,6 +22,7 @@ use crate::io::buffers::Pool;
 use crate::io::engine::{EngineChoice, EngineKind};
 use crate::io::host::kernel;
 use crate::io::op::Waker;
+use crate::io::probe::DirFacts;
 use crate::io::process::affinity;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
@@ -35,7 +36,7 @@ use crate::shard::{
     ColdReads, DriveSetup, FetchConfig, Hello, ShardConfig, ShardLimits, workers_for_drives,
 };
 use crate::shard::{STOP_SYNCFS_FLUSHES_MIN, ShardListeners, ShardSetup};
-use crate::types::{Micros, ShardId};
+use crate::types::{AckLevel, Micros, ShardId};
 
 /// Zero-copy sends may pin at most this fraction (1/n) of a shard's memory.
 const PINNED_FRACTION: usize = 4;
@@ -266,8 +267,13 @@ impl ShardThread {
         Ok((listener, bound))
     }
 
-    fn shard_config(&self, hello: Hello) -> ShardConfig {
+    fn shard_config(&self, mut hello: Hello) -> ShardConfig {
         let (config, descriptors) = (&self.config, self.tuning.descriptors);
+        let mut volatile_dirs = config.data_dirs.clone();
+        volatile_dirs.retain(|dir| DirFacts::is_volatile(dir));
+        if !volatile_dirs.is_empty() {
+            hello.policy_level = AckLevel::Written;
+        }
         ShardConfig {
             id: self.id,
             fetch: FetchConfig {
@@ -288,6 +294,7 @@ impl ShardThread {
             ),
             retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
             syncfs_by: config.storage.tries_syncfs().then(|| config.data_dirs[0].join(META)),
+            volatile_dirs,
             files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
             hello,
         }

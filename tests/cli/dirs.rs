@@ -1,8 +1,12 @@
 //! `ringlog topic describe --dirs`, and `ringlog probe` over several directories.
 
+use ringlog_client::blocking::Client;
+use ringlog_client::{AckLevel, Record};
 use serde_json::Value;
 
 use super::server::TempServer;
+use crate::support::needs;
+use crate::support::process::Server;
 
 #[test]
 fn log_dirs_are_shown_within_80_columns_and_as_json() {
@@ -47,4 +51,29 @@ fn probe_takes_several_directories() {
         lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     assert_eq!(told.len(), 2);
     assert_ne!(told[0]["dir"]["path"], told[1]["dir"]["path"]);
+}
+
+#[test]
+fn no_ack_from_a_tmpfs_is_called_durable() {
+    let Some(memory) = needs::tmpfs_dir() else { return };
+    let disk = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mut command = crate::ringlog();
+    command.args(["serve", "--listen=127.0.0.1:0", "--shards=1"]);
+    command.arg("--data-dir").arg(disk.path().join("d")).arg("--data-dir").arg(memory.path());
+    let mut server = Server::spawn_command(command, &disk.path().join("log"), |_| {});
+    server.await_listening(1);
+    let client = Client::connect(server.address()).unwrap();
+    client.create_topic("t", 2, &[]).unwrap();
+    let mut plain = client.producer("t").acks(AckLevel::Durable).open().unwrap();
+    let mut transactional = client.producer("t").transactional_id("one").open().unwrap();
+    for partition in 0..2 {
+        let is_volatile = memory.path().join(format!("t-{partition}")).exists()
+            || needs::file_system(disk.path()) == "tmpfs";
+        for producer in [&mut plain, &mut transactional] {
+            let level = producer.send(Record::new(b"tea").partition(partition)).unwrap().level;
+            assert_eq!(level, if is_volatile { AckLevel::Written } else { AckLevel::Durable });
+        }
+    }
+    transactional.commit().unwrap();
+    assert_eq!(client.info().policy_level, AckLevel::Written);
 }

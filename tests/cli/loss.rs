@@ -96,7 +96,8 @@ fn without_idempotence_a_lone_producer_goes_on_where_the_log_ends() {
         let (code, summary, error) = ended(sending);
         assert_eq!(code, 0, "{error}");
         assert!(summary.contains("records acked: 60000, "), "{summary}");
-        assert!(summary.contains("last offset: 60000, level met: durable"), "{summary}");
+        let level = crate::support::process::flushed_level().name();
+        assert!(summary.contains(&format!("last offset: 60000, level met: {level}")), "{summary}");
         assert!(error.contains("connected again: the log ends at "), "{error}");
         let held = server.consumed("t");
         assert!(held == format!("before\n{all}").into_bytes(), "no gap, no repeat");

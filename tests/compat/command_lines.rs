@@ -4,6 +4,7 @@
 use std::process::Output;
 use std::time::{Duration, Instant};
 
+use crate::process::flushed_level;
 use crate::server::{Server, ringlog};
 
 /// Records are on the disk after this long, also on a busy machine.
@@ -74,6 +75,7 @@ fn typical_command_lines_print_what_scripts_read() {
     std::fs::write(&input, INPUT).expect("written");
     for (line, code, wanted) in TYPICAL {
         let line = line.replace("{home}", home.path().to_str().expect("a plain path"));
+        let wanted = &wanted.replace("met: durable", &format!("met: {}", flushed_level().name()));
         let run = || {
             let mut command = ringlog();
             command.args(line.split(' ')).env("RINGLOG_SERVER", server.address());

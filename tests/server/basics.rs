@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::support::engines::{engines as allowed, flag_of};
 use crate::support::one_shard::client;
+use crate::support::process::flushed_level;
 use crate::support::records::{send_all, values_in};
 use clap::ValueEnum;
 use ringlog::server::config::PreallocFlag;
@@ -46,7 +47,7 @@ fn produce(client: &Client, topic: &str, partition: u32, codec: Codec, values: &
     let builder = client.producer(topic).acks(AckLevel::Durable).compression(codec);
     let records = values.iter().map(|value| ("k", value));
     for appended in send_all(builder, partition, 1_700_000_000_000, records) {
-        assert_eq!(appended.level, AckLevel::Durable);
+        assert_eq!(appended.level, flushed_level());
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, mpsc};
 
+use ringlog_client::AckLevel;
 use ringlog_client::blocking::Client;
 
 use super::wait::STUCK_AFTER;
@@ -16,6 +17,14 @@ pub fn ringlog(args: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(args);
     command
+}
+
+/// The level that an ack reports for flushed records in a temporary directory, which may be on a
+/// tmpfs.
+pub fn flushed_level() -> AckLevel {
+    let mut stat = Command::new("stat");
+    let kind = stat.args(["-f", "-c", "%T"]).arg(std::env::temp_dir()).output().unwrap().stdout;
+    if kind == b"tmpfs\n" { AckLevel::Written } else { AckLevel::Durable }
 }
 
 /// Standard output and standard error of a command, in this order.

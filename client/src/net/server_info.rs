@@ -1,7 +1,7 @@
 //! The hello response in owned form, with usable shard addresses.
 
 use ringlog_wire::protocol::api::CONTROL_BYTES_MAX;
-use ringlog_wire::protocol::hello::{HelloResponse, Limits, ShardAddress};
+use ringlog_wire::protocol::hello::{HelloResponse, Limits, ShardAddress, features};
 use ringlog_wire::types::{AckLevel, ShardId};
 
 /// The server's description of itself, from its hello response.
@@ -40,6 +40,11 @@ impl ServerInfo {
             shard: ShardId(0),
             shards: Vec::new(),
         }
+    }
+
+    /// The level that records are known to have after a flush.
+    pub(crate) fn flushed_level(&self) -> AckLevel {
+        if self.features & features::VOLATILE == 0 { AckLevel::Durable } else { AckLevel::Written }
     }
 
     pub(crate) fn read(hello: &HelloResponse<'_>, dialled: &str) -> ServerInfo {

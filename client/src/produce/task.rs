@@ -30,7 +30,7 @@ use ringlog_wire::protocol::frame;
 use ringlog_wire::protocol::metadata::{MetadataRequest, PartitionMeta};
 use ringlog_wire::protocol::produce::ProduceResponse;
 use ringlog_wire::protocol::{Api, produce};
-use ringlog_wire::types::{AckLevel, Offset, ShardId};
+use ringlog_wire::types::{Offset, ShardId};
 
 /// A step that needs more than sending and receiving on the current connections.
 enum Action {
@@ -332,7 +332,10 @@ impl<N: Net> SendTask<N> {
             match done.result {
                 Ok(met) => {
                     self.reconnect_state = ReconnectState::default();
-                    let (offset, level) = (met.base.map(Offset::get), met.level_met);
+                    let offset = met.base.map(Offset::get);
+                    // Without an offset, the ack follows from a flush or from a later batch's.
+                    let inferred = || met.level_met.min(self.session.info().flushed_level());
+                    let level = offset.map_or_else(inferred, |_| met.level_met);
                     let pending =
                         self.buffer.complete(&receipt, Ok(BatchAck { base: offset, level }));
                     if let Some(loader) = &mut self.loader {
@@ -508,7 +511,7 @@ impl<N: Net> SendTask<N> {
         let shard = self.sending.shard_of(part);
         for base in &bases[..stored] {
             let base = Offset::new(*base).unwrap_or_default();
-            let (level_met, log_start) = (AckLevel::Durable, Offset::ZERO);
+            let (level_met, log_start) = (self.session.info().flushed_level(), Offset::ZERO);
             let ack = ProduceResponse { base, append_time: -1, level_met, log_start };
             self.sending.sent(shard, Instant::now());
             self.sending.batch_answered(shard, Ok(ack)).map_err(Cause::Server)?;

@@ -43,6 +43,8 @@ pub struct ShardConfig {
     /// A file on the file system that holds all logs, for syncfs(2). With `None`, each log is
     /// flushed by its own fdatasync(2).
     pub syncfs_by: Option<PathBuf>,
+    /// The data directories that no flush makes durable, such as those on a tmpfs.
+    pub volatile_dirs: Vec<PathBuf>,
     /// File descriptors that this shard's logs may use.
     pub files_max: usize,
     pub hello: Hello,

@@ -49,6 +49,7 @@ impl ShardBuilder {
             stop_timeout: Micros::from_ms(10_000),
             retention_interval: Micros::from_ms(300_000),
             syncfs_by: None,
+            volatile_dirs: Vec::new(),
             files_max: 1000,
             hello: Hello {
                 server: "test".into(),

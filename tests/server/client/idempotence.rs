@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use crate::support::process::Server;
+use crate::support::process::{Server, flushed_level};
 use crate::support::proxy::Proxy;
 use crate::support::records::values_in;
 
@@ -106,7 +106,7 @@ fn produce(connection: &mut Connection, handle: Handle, bytes: &[u8]) -> Result<
     let answer = connection.poll(Duration::from_secs(30))?.expect("an answer");
     connection.check(&answer)?;
     let met: ProduceResponse = connection.response()?;
-    assert_eq!(met.level_met, AckLevel::Durable);
+    assert_eq!(met.level_met, flushed_level());
     Ok(met.base.get())
 }
 
@@ -173,7 +173,7 @@ fn a_producer_learns_that_batches_from_before_a_restart_are_stored() {
     let bases: Vec<_> = acks.iter().map(|ack| ack.offset).collect();
     let is_known = |offset: &i64| !(1..5).contains(offset);
     assert!(bases.iter().copied().eq((0..11).map(|at| Some(at).filter(is_known))), "{bases:?}");
-    assert!(acks.iter().all(|ack| ack.level == AckLevel::Durable));
+    assert!(acks.iter().all(|ack| ack.level == flushed_level()));
     let end = connect(server.addresses[0]).list_offsets("t", 0, special::LATEST).unwrap().0;
     assert_eq!(end, 11, "nothing twice");
     server.stop().unwrap();
@@ -222,7 +222,7 @@ fn send_through(proxy: &Proxy, name: u64) -> usize {
         deliveries.push(producer.queue(Record::new(&value).timestamp_ms(1_000)).unwrap());
     }
     for delivery in deliveries {
-        assert_eq!(producer.wait(delivery).unwrap().level, AckLevel::Durable);
+        assert_eq!(producer.wait(delivery).unwrap().level, flushed_level());
     }
     // Each attempt takes a connection for the metadata and one for the batches.
     (proxy.connections.load(Ordering::SeqCst) - connections) / 2 - 1

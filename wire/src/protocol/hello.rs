@@ -23,6 +23,9 @@ pub mod features {
     pub const TRANSACTIONS: u64 = 32;
     /// The server holds a lease, so a standby may take its place behind the same address.
     pub const FAILOVER: u64 = 64;
+    /// A data directory is on a tmpfs or the like, so a flush does not prove that records are
+    /// durable.
+    pub const VOLATILE: u64 = 128;
     /// A random number drawn at startup, which distinguishes a server from one that runs on a copy
     /// of its data directory.
     pub const RUN_ID: u64 = 0xffff_ffff << 32;

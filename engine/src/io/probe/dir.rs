@@ -24,6 +24,8 @@ use crate::io::uring::setup::{ENTRIES_MIN, RingSize};
 /// Alignment that ringlog uses for O_DIRECT, even if the device accepts less.
 pub const DIRECT_ALIGN: u32 = 4096;
 
+const MEMORY_FILE_SYSTEMS: [&str; 4] = ["tmpfs", "ramfs", "devtmpfs", "hugetlbfs"];
+
 /// Number of buffered writes in the io_uring test.
 const TRIAL_WRITES: u64 = 16;
 const TRIAL_BYTES: usize = 4096;
@@ -98,6 +100,15 @@ impl DirFacts {
         DirCheck { holds, why }
     }
 
+    /// True if a power cut is certain to lose the synced data in `dir`. Elsewhere, a `durable` that
+    /// does not hold only lacks a guarantee. This writes nothing, so it works on a full disk too.
+    pub fn is_volatile(dir: &Path) -> bool {
+        let (mounts, path) = (mounts::read(), dir.canonicalize().unwrap_or_default());
+        mounts::containing(&mounts, &path).is_some_and(|mount| {
+            MEMORY_FILE_SYSTEMS.contains(&mount.fs.as_str()) || is_volatile_overlay(mount)
+        })
+    }
+
     /// Tells whether reads with RWF_DONTCACHE work here, which `--cold-reads dontcache` needs.
     pub fn reads_uncached(&self) -> DirCheck {
         bypass::dontcache(&self.path, &self.fs)
@@ -134,6 +145,12 @@ impl DirFacts {
     }
 }
 
+/// Newer kernels show an overlay's option `volatile` as `fsync=volatile`.
+fn is_volatile_overlay(mount: &Mount) -> bool {
+    let is_volatile = |option: &String| option == "volatile" || option == "fsync=volatile";
+    mount.fs == "overlay" && mount.all_options().iter().any(is_volatile)
+}
+
 /// Tells whether synced data survives a power cut. `forgets_lengths` marks an ext4 without a
 /// journal on a kernel whose fdatasync(2) may skip the file length.
 fn durable(mount: &Mount, forgets_lengths: bool) -> DirCheck {
@@ -141,10 +158,10 @@ fn durable(mount: &Mount, forgets_lengths: bool) -> DirCheck {
     let has = |option: &str| mount.all_options().iter().any(|known| known == option);
     let fs = mount.fs.as_str();
     match fs {
-        "tmpfs" | "ramfs" | "devtmpfs" | "hugetlbfs" => {
+        _ if MEMORY_FILE_SYSTEMS.contains(&fs) => {
             no(format!("{fs} keeps files in memory: a power cut or restart loses all of them"))
         }
-        "overlay" if has("volatile") => {
+        _ if is_volatile_overlay(mount) => {
             no("overlay is mounted with 'volatile': it ignores fdatasync".to_string())
         }
         "nfs" | "nfs4" | "cifs" | "smb3" | "smbfs" | "ceph" | "9p" | "afs" | "glusterfs"
@@ -333,6 +350,7 @@ mod tests {
             ("tmpfs", &["rw"], false),
             ("overlay", &["rw"], true),
             ("overlay", &["rw", "volatile"], false),
+            ("overlay", &["rw", "fsync=volatile"], false),
             ("nfs4", &["rw"], false),
             ("fuse.sshfs", &["rw"], false),
             ("unknown", &[], false),

@@ -15,6 +15,8 @@ pub(crate) enum RequestState {
     /// Awaits its ack. `append_time` is the batches' LogAppendTime, or -1.
     Produce {
         append_time: WallMs,
+        /// No flush makes the partition durable, so the ack must not say so.
+        is_volatile: bool,
     },
     /// Awaits the flush of everything that was staged before it.
     Flush,

@@ -1,5 +1,6 @@
 //! One open partition: its log, its settings, and its way from open to closed.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -175,6 +176,10 @@ impl OpenPartition {
     #[inline]
     pub fn holds_groups(&self) -> bool {
         self.holds_groups
+    }
+
+    pub fn is_in(&self, data_dir: &Path) -> bool {
+        self.spec.dir.parent() == Some(data_dir)
     }
 
     /// Topic and index, as messages name a partition.

@@ -11,7 +11,7 @@ use crate::request_error::RequestError;
 use crate::shard::connections::queue::RequestState;
 use crate::shard::response::Response;
 use crate::shard::response::refusals::{code_of_failure, reason_of_failure};
-use crate::types::Offset;
+use crate::types::{AckLevel, Offset};
 
 #[inline(always)]
 pub(in crate::shard) fn ack_response(
@@ -27,19 +27,20 @@ pub(in crate::shard) fn ack_response(
         return RequestError::new(code_of_failure(error), error.to_string()).into();
     }
     let (base, stamps) = (ack.base_offset, ack.stamps);
-    let append_time = match *request {
+    let (append_time, is_volatile) = match *request {
         RequestState::Flush => return Response::native(&FlushResponse { durable: base }),
         RequestState::DeleteRecords => {
             return Response::Deleted(DeleteRecordsResponse { start: base });
         }
         RequestState::ForgottenDuplicate => return forgotten_duplicate(),
-        RequestState::Produce { append_time } => append_time,
-        _ => -1,
+        RequestState::Produce { append_time, is_volatile } => (append_time, is_volatile),
+        _ => (-1, false),
     };
     metrics.record_latency(Stage::Queue, stamps.submitted.since(stamps.staged));
     metrics.record_latency(Stage::Write, stamps.written.since(stamps.submitted));
     metrics.record_latency(Stage::Flush, stamps.settled.since(stamps.written));
-    let response = ProduceResponse { base, append_time, level_met: ack.level, log_start };
+    let level_met = if is_volatile { ack.level.min(AckLevel::Written) } else { ack.level };
+    let response = ProduceResponse { base, append_time, level_met, log_start };
     Response::Produced { response, acked_at: stamps.settled }
 }
 

@@ -36,7 +36,7 @@ use validation::check_all;
 
 pub(super) enum ProduceOutcome {
     /// The log will ack the batches. `append_time` is their LogAppendTime, or -1.
-    Staged { append_time: WallMs },
+    Staged { append_time: WallMs, is_volatile: bool },
     /// The log has the batch, but not its offset. It will ack a flush.
     ForgottenDuplicate,
     /// The request has failed, or needs no ack.
@@ -203,7 +203,8 @@ impl Produce {
             warn_of_old_records(partition, old_records);
         }
         if level != AckLevel::None {
-            return ProduceOutcome::Staged { append_time };
+            let is_volatile = cx.config.volatile_dirs.iter().any(|dir| partition.is_in(dir));
+            return ProduceOutcome::Staged { append_time, is_volatile };
         }
         let (base, log_start) = (staged.base_offset, partition.log().log_start());
         let response = ProduceResponse { base, append_time, level_met: AckLevel::None, log_start };

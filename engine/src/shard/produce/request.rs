@@ -104,8 +104,8 @@ fn queue_outcome<I: Io>(
     outcome: ProduceOutcome,
 ) -> bool {
     match outcome {
-        ProduceOutcome::Staged { append_time } => {
-            refs.connections.push(conn, header, RequestState::Produce { append_time });
+        ProduceOutcome::Staged { append_time, is_volatile } => {
+            refs.connections.push(conn, header, RequestState::Produce { append_time, is_volatile });
         }
         ProduceOutcome::ForgottenDuplicate => {
             refs.connections.push(conn, header, RequestState::ForgottenDuplicate);

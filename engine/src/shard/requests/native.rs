@@ -217,6 +217,7 @@ fn hello<I: Io>(refs: &ShardRefs<'_, I>, reads_remote: bool) -> Response {
             | features::TRANSACTIONS
             | if reads_remote { features::REMOTE_READS } else { 0 }
             | if refs.partitions.lease().is_some() { features::FAILOVER } else { 0 }
+            | if refs.cx.config.volatile_dirs.is_empty() { 0 } else { features::VOLATILE }
             | *RUN_ID,
         limits: Limits {
             frame_bytes_max: refs.cx.config.frame_bytes_max,

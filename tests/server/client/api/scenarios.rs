@@ -18,6 +18,7 @@ use crate::client::api::{serve, server, topic};
 use crate::support::fake;
 use crate::support::fake::Log;
 use crate::support::fake::ends::{batch_of, log_server};
+use crate::support::process::flushed_level;
 use crate::support::proxy::Proxy;
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -61,7 +62,7 @@ fn records_come_back_as_they_were_sent() {
             let record = Record::new("20.5").key("kitchen").header("unit", "celsius").time(time);
             let appended = send(&mut producer, record).await.unwrap();
             assert_eq!(appended.partition, partition_for_key(b"kitchen", 5));
-            assert_eq!(appended.level, AckLevel::Durable);
+            assert_eq!(appended.level, flushed_level());
             let gone = send(&mut producer, Record::tombstone("").partition(3)).await.unwrap();
             assert_eq!(gone.partition, 3);
         }

@@ -12,6 +12,7 @@ use ringlog_wire::protocol::api::Api;
 use super::*;
 use crate::client::api::{committed, serve, server, topic};
 use crate::support::fake;
+use crate::support::process::flushed_level;
 use crate::support::proxy::Proxy;
 
 /// Creates a topic on the shared server.
@@ -74,7 +75,7 @@ fn readers_get_committed_transactions_whole_and_aborted_ones_never() {
                 );
             }
             if name == "aborted" {
-                assert_eq!(send(&mut producer, name).await.unwrap().level, AckLevel::Durable);
+                assert_eq!(send(&mut producer, name).await.unwrap().level, flushed_level());
                 abort(&mut producer).await.unwrap();
             } else {
                 commit_transaction(&mut producer).await.unwrap();
