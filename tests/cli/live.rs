@@ -342,7 +342,7 @@ fn settings_take_effect_live_and_outlive_a_crash() {
     let rows: Vec<Vec<&str>> = told.lines().map(|line| line.split_whitespace().collect()).collect();
     for row in [
         ["compression.type", "zstd", "topic", "producer"],
-        ["flush.policy", "records:10", "topic", "group"],
+        ["flush.messages", "10", "topic", "9223372036854775807"],
         ["retention.ms", "604800000", "topic", "604800000"],
     ] {
         assert!(rows.iter().any(|told| *told == row), "{row:?}: {told}");

@@ -71,7 +71,11 @@ pub fn compare(server: &Server, wanted: &str, appended: bool) {
         let told = server.ok(&args);
         let mut new = told.lines().map(|line| serde_json::from_str(line).expect("JSON"));
         for line in old.lines() {
-            let line: Value = serde_json::from_str(line).expect("JSON");
+            let mut line: Value = serde_json::from_str(line).expect("JSON");
+            // Kafka's flush settings no longer weaken a topic.
+            if command == "topic describe kafka-flush --json" {
+                line["configs"][2] = serde_json::json!({"key": "flush.policy", "value": "group"});
+            }
             assert!(
                 new.any(|new: Value| holds(&new, &line)),
                 "an upgrade loses data: `ringlog {command}` no longer says\n{line}\nbut\n{told}"

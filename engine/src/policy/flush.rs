@@ -55,8 +55,8 @@ impl FlushPolicy {
         }
     }
 
-    /// Returns this policy, or a stricter one if that is needed so that acks precede the flush by at
-    /// most these many records and this time.
+    /// Returns this policy, or a stricter one if that is needed so that acks precede the flush by
+    /// at most these many records and this time.
     pub fn within(self, records: Option<u64>, time: Option<Micros>) -> FlushPolicy {
         let (own_records, own_time) = match self {
             _ if records.is_none() && time.is_none() => return self,

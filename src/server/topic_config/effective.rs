@@ -91,7 +91,7 @@ impl Values {
             return;
         }
         let (source, enable) = (self.source("remote.acks"), "remote.storage.enable");
-        if !self.is_on(enable) && self.source(enable) != ConfigSource::Topic {
+        if self.source(enable) != ConfigSource::Topic {
             self.0.insert(enable, (Value::Flag(true), source));
         }
         if !self.flush().promises_durable() {

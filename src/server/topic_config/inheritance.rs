@@ -12,7 +12,6 @@ use super::table::{built_in, with_effect};
 use super::value::Value;
 use crate::log::LogConfig;
 use crate::policy::FlushPolicy;
-use crate::server::config::{KafkaConfig, ServerConfig};
 
 /// The settings by which another server's defaults could delete records or weaken their acks.
 const GUARDED: [&str; 7] = [
@@ -45,20 +44,12 @@ fn protects(name: &str, value: &Value) -> bool {
 /// The rules by which a running server stores its defaults with its topics.
 pub(crate) struct Inheritance {
     /// The server runs with `--standby-after`.
-    is_paired: bool,
+    pub is_paired: bool,
     /// `--group-retention` and `--transactional-id-retention`, where they are given.
-    state_retentions: [(&'static str, Option<Duration>); 2],
+    pub state_retentions: [Option<Duration>; 2],
 }
 
 impl Inheritance {
-    pub fn of(config: &ServerConfig) -> Inheritance {
-        let [groups, transactions] = config.kafka.given_retentions;
-        Inheritance {
-            is_paired: config.remote().is_some_and(|remote| remote.standby_after.is_some()),
-            state_retentions: [(OFFSETS_TOPIC, groups), (TRANSACTIONS_TOPIC, transactions)],
-        }
-    }
-
     /// Like [`Inheritance::update`], for a new topic. It has a copy if the server has a bucket.
     pub fn begin(&self, defaults: &TopicDefaults, topic: &str, stored: &mut StoredSettings) {
         remembered::set(stored, &default_key(COPY), defaults.has_store());
@@ -77,7 +68,9 @@ impl Inheritance {
                 stored.remove(&default_key(name));
             }
         }
-        if let Some((_, Some(time))) = self.state_retentions.iter().find(|(it, _)| *it == topic) {
+        let mut retentions =
+            [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].into_iter().zip(self.state_retentions);
+        if let Some((_, Some(time))) = retentions.find(|(name, _)| *name == topic) {
             stored.insert(STATE_RETENTION.to_owned(), time.as_millis().to_string());
         }
         if !defaults.has_store() {
@@ -113,8 +106,9 @@ fn has_own_copy_off(stored: &StoredSettings) -> bool {
     stored.get(COPY).is_some_and(|value| value == "false")
 }
 
-/// Returns true if a person has said that a topic without a copy needs none. Versions up to 0.6.0 do
-/// not mark that, and their takeovers store the same setting, so it counts only if there was none.
+/// Returns true if a person has said that a topic without a copy needs none. Versions up to 0.6.0
+/// do not mark that, and their takeovers store the same setting, so it counts only if there was
+/// none.
 pub(crate) fn is_opted_out(
     stored: Option<&StoredSettings>,
     defaults: Option<&TopicDefaults>,
@@ -138,15 +132,9 @@ pub(crate) fn kept_defaults<'a>(
     })
 }
 
-/// Lengthens a coordinator's retention to the one that its topic remembers.
-pub(crate) fn keep_state_retention(config: &mut KafkaConfig, topic: &str, stored: &StoredSettings) {
-    let retention = match topic {
-        OFFSETS_TOPIC => &mut config.group_retention,
-        TRANSACTIONS_TOPIC => &mut config.transactional_id_retention,
-        _ => return,
-    };
-    let kept = stored.get(STATE_RETENTION).and_then(|ms| ms.parse().ok());
-    *retention = kept.map_or(*retention, |ms| Duration::from_millis(ms).max(*retention));
+/// The retention of groups or transactional ids that an internal topic remembers.
+pub(crate) fn state_retention(stored: &StoredSettings) -> Option<Duration> {
+    stored.get(STATE_RETENTION)?.parse().ok().map(Duration::from_millis)
 }
 
 /// A restore by a version up to 0.6.0 has stored every setting but Kafka's flush settings as the
@@ -159,8 +147,8 @@ fn is_restored_by_old_version(stored: &StoredSettings) -> bool {
 }
 
 /// Returns what to store for a topic that has had the `effective` settings on another server, so
-/// that the `defaults` here change none that matters. `stored` is `None` if the bucket does not tell
-/// which of them were the topic's own, and `defaults` if the server is not known yet.
+/// that the `defaults` here change none that matters. `stored` is `None` if the bucket does not
+/// tell which of them were the topic's own, and `defaults` if the server is not known yet.
 pub(crate) fn carry_over(
     effective: &StoredSettings,
     stored: Option<&StoredSettings>,
@@ -205,7 +193,6 @@ pub(crate) fn carry_over(
 mod tests {
     use super::*;
     use crate::policy::tiering::TieringConfig;
-    use crate::server::config::Flags;
 
     fn texts(list: &[(&str, &str)]) -> StoredSettings {
         list.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
@@ -216,7 +203,7 @@ mod tests {
         TopicDefaults::new(LogConfig { tiering, ..LogConfig::default() }, &texts(list)).unwrap()
     }
 
-    const PAIR: Inheritance = Inheritance { is_paired: true, state_retentions: [("", None); 2] };
+    const PAIR: Inheritance = Inheritance { is_paired: true, state_retentions: [None; 2] };
 
     #[test]
     fn what_an_old_restore_has_stored_is_no_choice_of_a_person() {
@@ -243,20 +230,6 @@ mod tests {
         for (own, here) in [(Some(&own), Some(&defaults)), (Some(&own), None), (None, None)] {
             let kept = defaults.resolve(&carry_over(&effective, own, here)).unwrap();
             assert_eq!(kept.settings.log.flush, FlushPolicy::default());
-        }
-    }
-
-    #[test]
-    fn a_forgotten_flag_does_not_shorten_the_retention_of_groups() {
-        let (defaults, mut stored) = (with_store(&[]), StoredSettings::new());
-        for (given, days) in [(Some("90d"), 90), (None, 90), (Some("1d"), 1), (None, 7)] {
-            let group_retention = given.map(|time| time.parse().unwrap());
-            let flags =
-                Flags { data_dir: Some(vec!["d".into()]), group_retention, ..Flags::default() };
-            let mut config = ServerConfig::resolve(flags, &[0]).unwrap();
-            Inheritance::of(&config).update(&defaults, OFFSETS_TOPIC, &mut stored);
-            keep_state_retention(&mut config.kafka, OFFSETS_TOPIC, &stored);
-            assert_eq!(config.kafka.group_retention.as_secs(), days * 86_400);
         }
     }
 }

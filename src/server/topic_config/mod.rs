@@ -13,7 +13,7 @@ mod table;
 mod value;
 
 pub(super) use inheritance::{
-    Inheritance, carry_over, is_opted_out, keep_state_retention, kept_defaults, on_set,
+    Inheritance, carry_over, is_opted_out, kept_defaults, on_set, state_retention,
 };
 pub(super) use layers::{EffectiveSettings, SettingRow, TopicDefaults, canonical, known_name};
 pub(super) use table::{INTERNAL_TOPIC_SETTINGS, broker_name, kind_of, with_effect};

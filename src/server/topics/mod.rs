@@ -105,8 +105,7 @@ impl Topics {
         }
         let were_listed = !file.topics.is_empty();
         let mut unservable = startup::reconcile(cx, &mut file, &defaults)?;
-        let inheritance = Inheritance::of(&cx.config);
-        startup::remember_defaults(&mut cx.config, &mut file, &defaults, &inheritance);
+        let inheritance = startup::remember_defaults(&mut cx.config, &mut file, &defaults);
         let leaders = leaders::choose(cx, &file, were_listed);
         let mut store = TopicStore::open(&mut cx.disk, &cx.dirs.online_paths(), file)?;
         startup::replay_journals(cx, &mut store, &mut unservable)?;

@@ -23,9 +23,7 @@ use crate::server::dirs::{
     DataDirs, DirResult, FoundPartition, ReplayThreads, ReplayedJournal, Unservable, syncfs_pays,
 };
 use crate::server::error::{ControlError, path_error};
-use crate::server::topic_config::{
-    Inheritance, TopicDefaults, keep_state_retention, kept_defaults,
-};
+use crate::server::topic_config::{Inheritance, TopicDefaults, kept_defaults, state_retention};
 use crate::server::topic_file::{FILE_NAME, NOWHERE, StoredTopic, TopicFile, random_id, topic_id};
 
 /// The number of distinct partition handles.
@@ -46,12 +44,18 @@ pub(super) fn remember_defaults(
     config: &mut ServerConfig,
     file: &mut TopicFile,
     defaults: &TopicDefaults,
-    inheritance: &Inheritance,
-) {
+) -> Inheritance {
+    let is_paired = config.remote().is_some_and(|remote| remote.standby_after.is_some());
+    let kafka = &mut config.kafka;
+    let inheritance = Inheritance { is_paired, state_retentions: kafka.given_retentions };
     let mut kept = BTreeMap::<String, usize>::new();
     for StoredTopic { name, configs, .. } in &mut file.topics {
         inheritance.update(defaults, name, configs);
-        keep_state_retention(&mut config.kafka, name, configs);
+        let retention = match name.as_str() {
+            OFFSETS_TOPIC => &mut kafka.group_retention,
+            _ => &mut kafka.transactional_id_retention,
+        };
+        *retention = state_retention(configs).map_or(*retention, |kept| kept.max(*retention));
         for (name, value) in kept_defaults(defaults, configs) {
             *kept.entry(format!("{name}={value}")).or_default() += 1;
         }
@@ -62,6 +66,7 @@ pub(super) fn remember_defaults(
              ({topics}). To change that, give another value"
         );
     }
+    inheritance
 }
 
 /// Fails if a partition has records that a server without `--remote` could not serve. An unreadable
@@ -291,4 +296,25 @@ fn replay_journal<I: Io>(
         store.update(&mut cx.disk, reset).unwrap_or_else(|error| tracing::error!("{error}"));
     }
     replayed.finish(&mut cx.disk.blocking(), &mut cx.dirs, at, unservable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::server::config::Flags;
+
+    #[test]
+    fn a_forgotten_flag_does_not_shorten_the_retention_of_groups() {
+        let mut file = TopicFile::default();
+        adoption::adopt(&mut file, OFFSETS_TOPIC, random_id(), true);
+        for (given, days) in [(Some("90d"), 90), (None, 90), (Some("1d"), 1), (None, 7)] {
+            let (data_dir, group_retention) =
+                (Some(vec!["d".into()]), given.map(|it| it.parse().unwrap()));
+            let flags = Flags { data_dir, group_retention, ..Flags::default() };
+            let mut config = ServerConfig::resolve(flags, &[0]).unwrap();
+            let defaults = topic_defaults(&config).unwrap();
+            remember_defaults(&mut config, &mut file, &defaults);
+            assert_eq!(config.kafka.group_retention.as_secs(), days * 86_400);
+        }
+    }
 }

@@ -149,7 +149,7 @@ fn a_restore_aborts_what_is_open_outside_the_cut_whatever_the_coordinator_did_la
         one.commit().unwrap();
         assert_committed(&server, wanted);
         wait_for_copy(&site, &server);
-        assert_eq!(server.lines("ERROR"), server.lines("--accept-loss"));
+        assert_eq!(server.lines("ERROR"), server.lines("t-0 stays offline"));
         drop(one);
         server.kill();
         assert_eq!(restore(&site, "newer", &["--force"]).0, 0);

@@ -36,8 +36,8 @@ impl Defaults {
         Defaults { are_used: seed % 4 < 2, is_first_start: true.into(), ..Defaults::default() }
     }
 
-    /// Returns true if a new topic is to get its `remote.acks` from the pair. The random settings of
-    /// "t" would make that yield.
+    /// Returns true if a new topic is to get its `remote.acks` from the pair. The random settings
+    /// of "t" would make that yield.
     pub fn give_remote_acks(&self, topic: &str) -> bool {
         self.are_used && self.is_first_start.get() && topic != "t"
     }

@@ -3,8 +3,8 @@
 //! and the uploader copies. Disks fail, fill up, slow down and rot. The server is stopped, killed
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
-//! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny limits. `wear` damages
-//! the files, and `maintenance` repairs and moves them.
+//! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny
+//! limits. `wear` damages the files, and `maintenance` repairs and moves them.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|

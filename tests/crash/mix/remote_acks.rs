@@ -47,8 +47,8 @@ pub fn switch(it: &mut Simulation, server: &mut Server) {
     }
 }
 
-/// Makes the segments of one log with `remote.acks`, or of a coordinator, unreadable for a while. The
-/// ticks go on without it, and no transaction may tear or hang if a failover comes meanwhile.
+/// Makes the segments of one log with `remote.acks`, or of a coordinator, unreadable for a while.
+/// The ticks go on without it, and no transaction may tear or hang if a failover comes meanwhile.
 pub fn stall_a_copy(it: &mut Simulation, _: &mut Server) {
     if it.scene.has_remote_acks && it.is_worn {
         let topic = it.pick(&["t", "kept", "kept", OFFSETS_TOPIC, TRANSACTIONS_TOPIC]);

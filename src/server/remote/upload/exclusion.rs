@@ -13,7 +13,7 @@ use super::shared::UploadContext;
 use super::tracked::{Identity, Tracked};
 use crate::server::remote::host::now;
 use crate::server::remote::restore::has_remote_acks;
-use crate::server::remote::store::{StoreError, StoreErrorKind};
+use crate::server::remote::store::StoreErrorKind;
 
 /// A log that may not stall is halted once its files could not be read this often for their
 /// comparison with its copy.
@@ -22,22 +22,8 @@ pub(super) const FAILED_CHECKS_MAX: u32 = 4;
 pub(super) const READ_ERRORS_LASTING: Duration = Duration::from_secs(2);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// A series of failures to read a log's records for a tick.
-pub(super) struct ReadFailure {
-    pub error: StoreError,
-    pub since: Instant,
-    /// The log stalls until then. `None` waits for a tick, so that retries cannot starve the others.
-    pub retry_at: Option<Instant>,
-}
-
-impl ReadFailure {
-    pub fn is_retry_due(&self, now: Instant) -> bool {
-        self.retry_at.is_some_and(|at| at <= now)
-    }
-}
-
-/// Call this after a tick that `began` then. Returns true if a standby could serve a log that stalls
-/// because this machine cannot read it.
+/// Call this after a tick that `began` then. Returns true if a standby could serve a log that
+/// stalls because this machine cannot read it.
 pub(super) fn on_tick(cx: &UploadContext, log: &Tracked, began: Instant) -> bool {
     let mut failure = log.read_failure.borrow_mut();
     failure.take_if(|failure| failure.is_retry_due(began));

@@ -5,11 +5,10 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ringlog_kafka::stored::is_internal_topic;
 
-use super::exclusion::ReadFailure;
 use super::progress::{CopyProgress, Membership};
 use super::saved;
 use super::transfer::on_disk;
@@ -60,6 +59,21 @@ impl Identity {
     pub async fn replace_saved(&self, saved: Option<SavedManifest>) -> Result<(), StoreError> {
         let id = self.topic.id;
         on_disk(self.dir.clone(), move |dir| saved::replace(dir, id, saved)).await
+    }
+}
+
+/// A series of failures to read a log's records for a tick.
+pub(super) struct ReadFailure {
+    pub error: StoreError,
+    pub since: Instant,
+    /// The log stalls until then. `None` waits for a tick, so that retries cannot starve the
+    /// others.
+    pub retry_at: Option<Instant>,
+}
+
+impl ReadFailure {
+    pub fn is_retry_due(&self, now: Instant) -> bool {
+        self.retry_at.is_some_and(|at| at <= now)
     }
 }
 

@@ -16,11 +16,11 @@ use crate::messages::upload::UnwrittenRange;
 use crate::metadata::catalogue::{Gauges, STATE_POISONED};
 use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
-use crate::server::remote::upload::exclusion::{READ_ERRORS_LASTING, ReadFailure, may_stall};
+use crate::server::remote::upload::exclusion::{READ_ERRORS_LASTING, may_stall};
 use crate::server::remote::upload::progress::CatchUpGoal;
 use crate::server::remote::upload::scan::report_read_error;
 use crate::server::remote::upload::shared::UploadContext;
-use crate::server::remote::upload::tracked::Tracked;
+use crate::server::remote::upload::tracked::{ReadFailure, Tracked};
 use crate::tools::source::read_full;
 
 /// The index of a draft, and that of one of its extents.
