@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::support::engines::engines;
 use crate::support::ports::free_address;
-use crate::support::process::{Server, flushed_level};
+use crate::support::process::Server;
 use crate::support::records::values_in;
 use crate::support::wait::wait_until;
 use ringlog_client::Record;
@@ -65,7 +65,7 @@ fn produce_until_killed(address: String, partition: u32, next: u64) -> JoinHandl
             }
             match producer.wait(deliveries.pop_front().unwrap()) {
                 Ok(appended) => {
-                    assert_eq!(appended.level, flushed_level());
+                    assert_eq!(appended.level, AckLevel::Durable);
                     assert_eq!(appended.offset, Some(acked as i64), "offsets go on without a gap");
                     acked += 1;
                 }

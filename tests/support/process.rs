@@ -22,8 +22,12 @@ pub fn ringlog(args: &[&str]) -> Command {
 /// The level that an ack reports for flushed records in a temporary directory, which may be on a
 /// tmpfs.
 pub fn flushed_level() -> AckLevel {
+    flushed_level_in(std::env::temp_dir())
+}
+
+pub fn flushed_level_in(dir: impl AsRef<Path>) -> AckLevel {
     let mut stat = Command::new("stat");
-    let kind = stat.args(["-f", "-c", "%T"]).arg(std::env::temp_dir()).output().unwrap().stdout;
+    let kind = stat.args(["-f", "-c", "%T"]).arg(dir.as_ref()).output().unwrap().stdout;
     if kind == b"tmpfs\n" { AckLevel::Written } else { AckLevel::Durable }
 }
 

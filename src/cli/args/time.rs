@@ -252,7 +252,7 @@ mod tests {
     /// Only numbers that would otherwise fall in 1970 are seconds.
     #[test]
     fn numbers_of_other_lengths_stay_milliseconds() {
-        for number in [0, 17, 99_999_999, MILLISECONDS_MIN, NOW, NOW * 1000, i64::MAX] {
+        for number in [0, 17, 99_999_999, MILLISECONDS_MIN, NOW, LAST_MS] {
             assert_eq!(ms(&number.to_string()), Ok(number));
         }
     }

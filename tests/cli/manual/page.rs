@@ -83,7 +83,8 @@ impl Command {
         let is_exact = self.text.starts_with("ringlog consume") && !self.text.contains("produce");
         let compared =
             |line: &str| if is_exact { line.trim_end().into() } else { without_figures(line) };
-        let level = format!("level met: {}", crate::support::process::flushed_level().name());
+        let level = crate::support::process::flushed_level_in(env!("CARGO_TARGET_TMPDIR"));
+        let level = format!("level met: {}", level.name());
         let shown = shown.iter().map(|line| compared(&line.replace("level met: durable", &level)));
         let shown: Vec<String> = shown.collect();
         matches(&shown, &Vec::from_iter(printed.lines().map(compared)))

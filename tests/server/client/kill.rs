@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crate::support::ports::free_address;
-use crate::support::process::{Server, flushed_level};
+use crate::support::process::Server;
 use ringlog_client::{AckLevel, Client, blocking};
 
 const ROUNDS: u64 = 50;
@@ -38,7 +38,7 @@ fn produce(address: &str, is_over: Arc<AtomicBool>) -> JoinHandle<u64> {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
             for delivery in deliveries {
-                assert_eq!(delivery.await.unwrap().level, flushed_level());
+                assert_eq!(delivery.await.unwrap().level, AckLevel::Durable);
             }
             sent
         })
