@@ -58,7 +58,9 @@ fn a_quiet_partition_is_flushed_and_copied_in_ticks_that_its_sealed_segment_repl
 fn a_segment_rolls_after_two_hours_in_the_journal() {
     let site = copied_site(&[], "ab");
     // A start commits the root, which then has the tail.
-    assert!(site.serve("a", &[]).stop().success());
+    let mut server = site.serve("a", &[]);
+    wait_for_copy(&site, &server);
+    assert!(server.stop().success());
     edit_root(&site, |root| {
         let tail = root["journal"]["tails"].as_object_mut().unwrap().values_mut().next().unwrap();
         let since = &mut tail["segments"][0]["since_ms"];
