@@ -238,6 +238,18 @@ fn a_forgotten_producer_continues_its_sequence_after_a_marker() {
     let wire = &mut server.connect();
     assert_eq!(append_as(server, wire, 1, 0), ErrorCode::None);
     idle(server, 700);
+    continue_after_a_marker(server, wire);
+}
+
+#[test]
+fn a_producer_that_an_earlier_process_has_forgotten_continues_its_sequence_after_a_marker() {
+    let server = &mut SimShard::create(SEED, &Setup { first_new_producer: 2, ..Setup::default() });
+    let wire = &mut server.connect();
+    assert_eq!(append_as(server, wire, 2, 0), ErrorCode::None);
+    continue_after_a_marker(server, wire);
+}
+
+fn continue_after_a_marker(server: &mut SimShard, wire: &mut Wire) {
     let marker =
         PartitionMarker { handle: server.handles[0], producer_id: 1, epoch: 0, commit: true };
     let (call, reply) = InternalCall::new(InternalRequest::Markers(vec![marker]));

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use crate::format::batch::TimestampType::{CreateTime, LogAppendTime};
 use crate::io::Io;
-use crate::log::{LogAck, Marker, Partition, Waiter};
+use crate::log::{LogAck, Marker, Waiter};
 use crate::messages::internal::{
     InternalError, InternalReply, PartitionGrant, PartitionMarker, ReplySender,
 };
@@ -95,10 +95,14 @@ fn stage_marker<I: Io>(
 ) -> Result<(bool, Offset), RequestError> {
     let (marker, events) = (Marker { producer_id, epoch, commit }, &refs.cx.events);
     let (now, wall) = (events.now(), events.wall());
-    let skip = |log: &mut Partition| log.skip_marker(marker).then(|| log.durable_end());
-    if refs.partitions.skips_needless_markers()
-        && let Some(Some(end)) = refs.partitions.with(handle, |open| skip(open.log_mut()))
-    {
+    let has_been_full = refs.partitions.skips_needless_markers();
+    let skipped = refs.partitions.with(handle, |open| {
+        // An earlier process may have forgotten the producer too. But damage may only hide it.
+        let is_older = producer_id < open.first_new_producer() && open.log().damage().0 == 0;
+        let log = open.log_mut();
+        ((has_been_full || is_older) && log.skip_marker(marker)).then(|| log.durable_end())
+    });
+    if let Some(Some(end)) = skipped {
         return Ok((false, end));
     }
     let staged = refs.partitions.with(handle, |open| {
