@@ -494,10 +494,9 @@ mod tests {
             defaults(&[("unclean.leader.election.enable", "true"), ("preallocate", "true")]);
         assert_eq!(server.settings().log.prealloc, Prealloc::Fallocate);
         let notices = server.resolve(&given).expect("valid").notices;
-        assert_eq!(notices.len(), 3, "{notices:?}");
-        assert!(notices[0].contains("only the newest record of each key stays"), "{notices:?}");
-        assert!(notices[1].contains("while compression.type is producer"), "{notices:?}");
-        assert!(notices[2].starts_with("min.insync.replicas=2 has no effect"), "{notices:?}");
+        assert_eq!(notices.len(), 2, "{notices:?}");
+        assert!(notices[0].contains("while compression.type is producer"), "{notices:?}");
+        assert!(notices[1].starts_with("min.insync.replicas=2 has no effect"), "{notices:?}");
         assert!(server.notices()[0].contains("unclean.leader.election.enable=true"));
     }
 }

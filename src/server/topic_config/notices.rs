@@ -42,14 +42,10 @@ fn without_tiering(values: &Values, name: &str, has_store: bool) -> Option<&'sta
     }
 }
 
-/// Returns a notice if other settings disable this one, or if it deletes data.
+/// Returns a notice if other settings disable this one.
 fn without_effect(values: &Values, name: &str, value: &str) -> Option<String> {
     let codec = values.text("compression.type");
     match name {
-        "cleanup.policy" if values.cleans_by("compact") => Some(format!(
-            "cleanup.policy={value}: only the newest record of each key stays. Older ones, and \
-             those without a key, are removed permanently"
-        )),
         "retention.ms" | "retention.bytes" if !values.cleans_by("delete") => {
             Some(format!("{name}={value} has no effect without delete in cleanup.policy"))
         }
