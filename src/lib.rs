@@ -14,6 +14,7 @@ pub mod tools;
 mod text;
 
 use ringlog_engine::{
-    access, compaction, format, io, log, messages, metadata, metrics, policy, shard, throttle,
+    access, clock, compaction, format, io, log, messages, metadata, metrics, policy, shard,
+    throttle,
 };
 use ringlog_wire::{errors, protocol, types};

@@ -94,10 +94,11 @@ impl ClockHistory {
     }
 }
 
-/// The server's history of the wall clock, which all threads share. Until [`ExpiryClock::start`], it
-/// trusts the wall clock.
+/// The server's history of the wall clock, which all threads share. Until [`ExpiryClock::start`],
+/// it trusts the wall clock.
 ///
-/// Its lock is taken once for a pass of retention or of the cleaner, never for an append or a fetch.
+/// Its lock is taken once for a pass of retention or of the cleaner, never for an append or a
+/// fetch.
 #[derive(Clone, Debug, Default)]
 pub struct ExpiryClock(Arc<RwLock<Option<LastReading>>>);
 
@@ -133,8 +134,8 @@ impl ExpiryClock {
         jump_ms
     }
 
-    /// Takes a reading of both clocks. Returns the jump since the last one in milliseconds, which is
-    /// negative if the wall clock went back, or 0.
+    /// Takes a reading of both clocks. Returns the jump since the last one in milliseconds, which
+    /// is negative if the wall clock went back, or 0.
     pub fn observe(&self, now: Micros, wall: WallMs) -> i64 {
         let mut last = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let Some(LastReading { at_ms, history }) = &mut *last else { return 0 };

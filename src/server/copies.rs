@@ -94,7 +94,7 @@ impl FileCopy {
 }
 
 /// A full disk has no space for a second file, so the file is overwritten there.
-fn replace_or_overwrite<I: Io>(
+pub(super) fn replace_or_overwrite<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     path: &Path,
     bytes: &[u8],

@@ -26,6 +26,7 @@
 pub(crate) mod access;
 mod checked_line;
 mod cleaner;
+pub(crate) mod clock_file;
 pub mod config;
 pub(crate) mod context;
 pub mod control;

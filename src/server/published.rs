@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::dirs::DataDirs;
 use crate::access::SharedRules;
+use crate::clock::ExpiryClock;
 use crate::format::remote::NodeState;
 use crate::messages::upload::{Inventory, InventoryTopic};
 use crate::metadata::catalogue::Catalogue;
@@ -27,14 +28,16 @@ struct PublishedState {
     /// Empty without `--remote`.
     inventory: Arc<Vec<Arc<InventoryTopic>>>,
     rules: SharedRules,
+    clock: ExpiryClock,
 }
 
 impl Published {
-    pub fn new(dirs: &DataDirs, shard_count: u16) -> Published {
+    pub fn new(dirs: &DataDirs, shard_count: u16, clock: ExpiryClock) -> Published {
         Published(Arc::new(Mutex::new(PublishedState {
             cluster_id: dirs.cluster_id().to_owned(),
             node: NodeState { id: dirs.node_id(), generation: 0 },
             shard_count,
+            clock,
             dirs: dirs.dirs().iter().map(|dir| (dir.path.clone(), true)).collect(),
             ..PublishedState::default()
         })))
@@ -92,6 +95,7 @@ impl Published {
         let (access_generation, shard_count) =
             (state.rules.current().generation(), state.shard_count);
         let topics = (revision != known).then(|| Arc::clone(&state.inventory));
+        let clock = state.clock.clone();
         drop(state);
         let topics = topics.map(|all| all.iter().map(|topic| (**topic).clone()).collect());
         Inventory {
@@ -99,6 +103,7 @@ impl Published {
             node,
             shard_count,
             next_producer_id,
+            clock,
             revision,
             access_generation,
             topics,

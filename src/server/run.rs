@@ -47,7 +47,7 @@ use crate::types::AckLevel;
 
 /// Retry delay for a checkpoint that failed for lack of file descriptors or memory.
 const CHECKPOINT_RETRY: Duration = Duration::from_secs(1);
-/// The control thread looks for reports of damage this often.
+/// The control thread looks for reports of damage and for jumps of the clock this often.
 const REPORTS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The native and the Kafka address of each shard.
@@ -353,6 +353,7 @@ fn step(
 ) -> Result<(), RunError> {
     if Instant::now() >= *next_reports {
         control.take_damage_reports();
+        control.watch_clock();
         *next_reports = Instant::now() + REPORTS_INTERVAL;
     }
     let left = next_checkpoint.saturating_duration_since(Instant::now()).min(REPORTS_INTERVAL);

@@ -42,6 +42,7 @@ fn records_that_are_already_expired_get_a_warning_and_no_others() {
         ("c", "retention.ms=-1", &[5, seconds], &["line 2 ", "like seconds"]),
         ("d", "retention.ms=3days", &[old, -1], &[]),
         ("e", "cleanup.policy=compact", &[5], &[]),
+        ("g", "segment.ms=1day", &[5], &[]),
         ("f", "message.timestamp.type=LogAppendTime", &[seconds], &[]),
     ] {
         server.ok(&["topic", "create", topic, "--config", config]);
@@ -97,7 +98,6 @@ fn a_user_who_may_not_read_the_settings_gets_what_the_defaults_need() {
     let flags = ["--input=json", "--user=alice", "--password-file", &password];
     let (code, error) = produce(&server, "t", &flags, line);
     assert!(code == 0 && error.contains("using zstd"), "{error}");
-    assert!(error.contains("already expired if retention.ms"), "{error}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Seeded loads on the simulated machine, with a power cut after every step. `RINGLOG_SEED` chooses
 //! other seeds, and `scripts/crash_sweep.sh` runs one after the other.
 
+mod clock;
 mod drives;
 mod idempotence;
 mod journal;

@@ -164,9 +164,9 @@ impl SegmentWriter {
     }
 }
 
-/// Retention counts from a file's modification time, so a pass must not renew that. But the uploader
-/// tells a rewritten file by a changed time, so it advances by a step that the file system keeps.
-/// After an error the records only count as younger.
+/// Retention counts from a file's modification time, so a pass must not renew that. But the
+/// uploader tells a rewritten file by a changed time, so it advances by a step that the file system
+/// keeps. After an error the records only count as younger.
 fn keep_arrival<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, arrival_ms: i64) {
     for step_ms in [1, 2000] {
         let _ = fs.io.set_modified(path, arrival_ms.saturating_add(step_ms));

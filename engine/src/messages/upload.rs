@@ -11,6 +11,7 @@ use std::sync::mpsc::Sender;
 use tokio::sync::{Notify, oneshot};
 
 use super::lease::LeaseGate;
+use crate::clock::ExpiryClock;
 use crate::format::checkpoint::EpochStart;
 use crate::format::remote::{DeletedBatches, Manifest, NodeState};
 use crate::log::{CopiedEnd, CopyState, SegmentPrefix};
@@ -178,6 +179,7 @@ pub struct Inventory {
     pub node: NodeState,
     pub shard_count: u16,
     pub next_producer_id: i64,
+    pub clock: ExpiryClock,
     /// This grows with every change of a topic.
     pub revision: u64,
     /// This grows with every change of the users or ACLs.

@@ -116,7 +116,8 @@ pub fn judge(
             if !(is_time_enough && is_over(newest, log.trusted)) {
                 match modified {
                     None => return RetentionDecision::AskAge(next),
-                    // A wrong clock has stamped it. It has arrived before the next, and goes with it.
+                    // A wrong clock has stamped it. It has arrived before the next, and goes with
+                    // it.
                     Some(modified) if is_future(modified, log.now) => continue,
                     Some(modified) if is_over(modified, log.trusted_since_arrival) => {}
                     Some(_) => break,

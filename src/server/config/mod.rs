@@ -31,6 +31,7 @@ pub use super::tuning::fetch_path::FetchPathFlag;
 pub use super::tuning::flush_method::FlushMethodFlag;
 pub use super::tuning::prealloc::PreallocFlag;
 pub use super::tuning::write_path::WritePathFlag;
+use crate::clock::ExpiryClock;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 use crate::policy::tiering::TieringConfig;
@@ -122,6 +123,9 @@ pub struct ServerConfig {
     #[serde(serialize_with = "as_duration")]
     pub stop_timeout: Duration,
     pub allow_unlocked: bool,
+    /// The clock by which all threads let things expire. The control thread starts it.
+    #[serde(skip)]
+    pub(crate) clock: ExpiryClock,
     #[serde(flatten)]
     remote: RemoteConfig,
     #[serde(flatten)]
@@ -316,6 +320,7 @@ impl ServerConfig {
     pub(crate) fn resolve_topic_defaults(&self) -> Result<TopicDefaults, String> {
         let log = LogConfig {
             cut_bytes_max: self.cut_bytes_max,
+            clock: self.clock.clone(),
             producer_expiration_ms: self.producer_expiration.as_millis() as i64,
             producer_check_interval_ms: self.producer_check_interval.as_millis() as u64,
             tiering: TieringConfig {
@@ -406,6 +411,7 @@ impl ServerConfig {
             )?,
             stop_timeout: or_secs(flags.stop_timeout, 10),
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
+            clock: ExpiryClock::default(),
         };
         advertised::check_own_ports(&config).map(|()| config)
     }

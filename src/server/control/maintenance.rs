@@ -37,6 +37,12 @@ impl<I: Io> Control<I> {
         is_written
     }
 
+    /// Looks for a jump of the wall clock. Call it about once a second. Returns false while a
+    /// restart would not know of one.
+    pub fn watch_clock(&mut self) -> bool {
+        self.clock.step(&mut self.cx.disk.blocking(), &self.cx.dirs.online_paths())
+    }
+
     /// Checkpoints the requested log start offsets and tells the shards. They ack a DeleteRecords
     /// only then, so that the deletion survives a restart.
     pub(super) fn checkpoint_log_starts(&mut self) {

@@ -18,6 +18,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::access::AccessService;
 use super::cleaner::Rounds;
+use super::clock_file::ClockWatch;
 use super::config::ServerConfig;
 use super::context::{Context, Disk};
 use super::dirs::{DataDirs, Removals};
@@ -54,6 +55,7 @@ pub struct Control<I: Io> {
     requests: VecDeque<AdminRequest>,
     kafka_jobs: TopicJobs,
     access: AccessService,
+    clock: ClockWatch,
     /// Partitions whose log start offset awaits a checkpoint, each with its waiting shard.
     log_start_requests: Vec<(ShardId, Handle)>,
     descriptors: Option<DescriptorWarnings>,
@@ -69,7 +71,8 @@ impl<I: Io> Control<I> {
         file: TopicFile,
         shards: Vec<ShardBox>,
     ) -> Result<Control<I>, ControlError> {
-        let (lifecycle, published) = (Lifecycle::new(), Published::new(&dirs, shards.len() as u16));
+        let (lifecycle, published) =
+            (Lifecycle::new(), Published::new(&dirs, shards.len() as u16, config.clock.clone()));
         let (mut disk, removals) = (Disk::new(io), Removals::default());
         let producer_ids = ProducerIds::load(
             &mut disk.blocking(),
@@ -77,6 +80,8 @@ impl<I: Io> Control<I> {
             !dirs.are_all_online(&file),
         )?;
         let mut cx = Context { config, disk, dirs, removals, producer_ids, published, shards };
+        let clock = cx.config.clock.clone();
+        let clock = ClockWatch::start(&mut cx.disk.blocking(), &cx.dirs.online_paths(), clock);
         let topics = Topics::recover(&mut cx, file)?;
         let (requests, kafka_jobs, access, log_start_requests, descriptors) = Default::default();
         let mut control = Control {
@@ -87,6 +92,7 @@ impl<I: Io> Control<I> {
             requests,
             kafka_jobs,
             access,
+            clock,
             log_start_requests,
             descriptors,
         };

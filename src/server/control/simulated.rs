@@ -15,7 +15,7 @@ struct Machine {
 
 impl Simulation for Machine {
     fn clocks(&self) -> Clocks {
-        Clocks { now: (self.world.now().0 / 1000) as i64, wall: self.world.wall_ms() }
+        Clocks::new((self.world.now().0 / 1000) as i64, self.world.wall_ms())
     }
 
     fn run_others(&self) -> bool {

@@ -393,7 +393,7 @@ impl Offsets {
     }
 
     pub fn expire(&mut self, expiry: Expiry<'_>, index: &mut OffsetIndex, round: &mut Round<'_>) {
-        let wall = round.wall;
+        let wall = round.trusted;
         let has_expired = |topic: &TopicOffsets, offset: &Offset| {
             offset.has_expired(expiry.retention_ms, expiry.not_before, wall)
                 && !expiry.subscribed.contains(&*topic.name)

@@ -57,6 +57,8 @@ pub(super) struct RoundResult {
 pub(super) struct Round<'a> {
     pub now: MonotonicMs,
     pub wall: WallMs,
+    /// The time by which offsets expire.
+    pub trusted: WallMs,
     /// The last time at which the server was seen without its lease.
     pub lapsed_at: Option<MonotonicMs>,
     store: &'a mut StateStore,
@@ -70,11 +72,12 @@ pub(super) struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
-    pub fn new(Clocks { now, wall }: Clocks, store: &'a mut StateStore) -> Round<'a> {
+    pub fn new(Clocks { now, wall, trusted }: Clocks, store: &'a mut StateStore) -> Round<'a> {
         Round {
             now,
             lapsed_at: None,
             wall,
+            trusted,
             store,
             partition: None,
             replies: Vec::new(),

@@ -108,7 +108,7 @@ fn end_transactions(groups: &mut Coordinator, all: impl IntoIterator<Item = Offs
 impl Worker {
     pub fn new(parts: WorkerParts, simulation: Option<Rc<dyn Simulation>>) -> Worker {
         let WorkerParts { config, inbox, updates, mailboxes } = parts;
-        let link = Rc::new(ServerLink::new(mailboxes, simulation));
+        let link = Rc::new(ServerLink::new(mailboxes, config.clock.clone(), simulation));
         let catalogue = updates.catalogue();
         let offsets_store = open_store(&config, &link, TOPIC, &catalogue);
         let groups = new_groups(&config, &offsets_store);

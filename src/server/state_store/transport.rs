@@ -8,12 +8,13 @@
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
+use crate::clock::ExpiryClock;
 use crate::messages::internal::{InternalCall, InternalError, InternalRequest, InternalResult};
 use crate::messages::{InternalTopic, ShardBox, ToControl, ToDispatcher, ToShard};
 use crate::metadata::catalogue::TopicEntry;
-use crate::types::{ShardId, WallMs};
+use crate::types::{Micros, ShardId, WallMs};
 
 /// Milliseconds on the monotonic clock.
 pub(crate) type MonotonicMs = i64;
@@ -22,8 +23,17 @@ pub(crate) type MonotonicMs = i64;
 pub(crate) struct Clocks {
     /// For sessions and timeouts, which a jump of the wall clock must not affect.
     pub now: MonotonicMs,
-    /// For stored timestamps and retention.
+    /// For stored timestamps.
     pub wall: WallMs,
+    /// For retention: `wall` without its recent jumps.
+    pub trusted: WallMs,
+}
+
+impl Clocks {
+    /// Readings of a wall clock that has not jumped.
+    pub fn new(now: MonotonicMs, wall: WallMs) -> Clocks {
+        Clocks { now, wall, trusted: wall }
+    }
 }
 
 /// The results of submitted requests, in their order. Each step waits for one.
@@ -61,20 +71,25 @@ pub(crate) struct Mailboxes {
 pub(crate) struct ServerLink {
     mailboxes: Mailboxes,
     simulation: Option<Rc<dyn Simulation>>,
-    started: Instant,
+    clock: ExpiryClock,
 }
 
 impl ServerLink {
-    pub fn new(mailboxes: Mailboxes, simulation: Option<Rc<dyn Simulation>>) -> ServerLink {
-        ServerLink { mailboxes, simulation, started: Instant::now() }
+    pub fn new(
+        mailboxes: Mailboxes,
+        clock: ExpiryClock,
+        simulation: Option<Rc<dyn Simulation>>,
+    ) -> ServerLink {
+        ServerLink { mailboxes, simulation, clock }
     }
 
     pub fn clocks(&self) -> Clocks {
-        if let Some(simulation) = &self.simulation {
-            return simulation.clocks();
-        }
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Clocks { now: self.started.elapsed().as_millis() as i64, wall: wall.as_millis() as i64 }
+        let real = || {
+            let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+            Clocks::new((crate::io::now().0 / 1000) as i64, wall.as_millis() as i64)
+        };
+        let Clocks { now, wall, .. } = self.simulation.as_ref().map_or_else(real, |it| it.clocks());
+        Clocks { now, wall, trusted: self.clock.trusted(Micros::from_ms(now as u64), wall) }
     }
 
     pub fn shards(&self) -> &[ShardBox] {

@@ -52,7 +52,7 @@ remote.log.delete.on.disable: It allows turning `remote.storage.enable` off, whi
 remote.storage.enable: The topic is [copied to the bucket](../tiering.md). It is on for a topic \
     that is created with `--remote`.
 retention.bytes: The oldest segments of a partition beyond this size are deleted. -1 is no limit.
-retention.ms: Segments whose records are all older are deleted. -1 keeps them for ever.
+retention.ms: [Older segments](../operating.md#retention) are deleted. -1 keeps them for ever.
 segment.bytes: A segment rolls at this size.
 segment.index.bytes: A segment rolls when an index reaches this size.
 segment.jitter.ms: Up to this much is taken from `segment.ms`, so that partitions do not roll \

@@ -111,7 +111,7 @@ impl Fixture {
         let server = SimulatedServer::create(&world, &topics, &LogConfig::default());
         let (to_control, control) = sync_channel(1024);
         let mailboxes = Mailboxes { shards: vec![server.mailbox()], control: to_control };
-        let clocks = Cell::new(Clocks { now: 0, wall: 1 << 40 });
+        let clocks = Cell::new(Clocks::new(0, 1 << 40));
         let (next_producer_id, failure, appends) = Default::default();
         let machine =
             Rc::new(Machine { server, control, next_producer_id, clocks, failure, appends });
@@ -122,7 +122,11 @@ impl Fixture {
         let limits = StoreLimits { append_bytes_max: 1 << 20, load_bytes_max: 1 << 20 };
         let store =
             StateStore::new(Rc::clone(&machine) as _, topic, limits, &machine.server.catalogue);
-        let link = Rc::new(ServerLink::new(mailboxes, Some(Rc::clone(&machine) as _)));
+        let link = Rc::new(ServerLink::new(
+            mailboxes,
+            config.clock.clone(),
+            Some(Rc::clone(&machine) as _),
+        ));
         let coordinator = TransactionCoordinator::new(&config, link, store).into();
         let catalogue = Arc::clone(&machine.server.catalogue).into();
         let (replies, offsets) = Default::default();
@@ -160,8 +164,8 @@ impl Fixture {
     }
 
     fn advance(&self, monotonic_ms: i64, wall_ms: i64) {
-        let Clocks { now, wall } = self.machine.clocks();
-        self.machine.clocks.set(Clocks { now: now + monotonic_ms, wall: wall + wall_ms });
+        let Clocks { now, wall, .. } = self.machine.clocks();
+        self.machine.clocks.set(Clocks::new(now + monotonic_ms, wall + wall_ms));
         self.settle();
     }
 

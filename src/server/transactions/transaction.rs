@@ -154,7 +154,7 @@ impl Transaction {
             loaded.next_id = other_id(stored.next_producer_id);
         }
         if loaded.is_finished() {
-            loaded.since -= clocks.wall.saturating_sub(loaded.updated_at).clamp(0, i64::MAX / 2);
+            loaded.since -= clocks.trusted.saturating_sub(loaded.updated_at).clamp(0, i64::MAX / 2);
         } else {
             for TopicPartitions { topic, partitions } in stored.partitions.unwrap_or_default() {
                 loaded.partitions.entry(topic.into()).or_default().extend(partitions);

@@ -228,8 +228,8 @@ fn a_wrong_greatest_time_reaches_neither_log_nor_index() {
     }
 }
 
-/// Records older than a retention time that is set are accepted, as in Kafka, and soon deleted. The server
-/// warns and counts them. With append time they are not old.
+/// Records older than a retention time that is set are accepted, as in Kafka, and soon deleted. The
+/// server warns and counts them. With append time they are not old.
 #[test]
 fn records_that_retention_will_soon_delete_are_counted() {
     let long_ago = NOW - 2 * 365 * 24 * HOUR_MS;

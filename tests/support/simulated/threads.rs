@@ -441,6 +441,7 @@ impl Threads {
             self.checkpoints_in_recovery += u64::from(is_recovering);
             control.checkpoint();
             control.take_damage_reports();
+            control.watch_clock();
             self.next_checkpoint = world.now().plus(interval);
         } else if control.removal_due().is_some_and(|due| due.is_zero()) {
             control.remove_some();

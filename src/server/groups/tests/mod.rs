@@ -128,7 +128,7 @@ impl Fixture {
         let limits = StoreLimits { append_bytes_max: MIB, load_bytes_max: budget.load_bytes_max() };
         let store = StateStore::new(Rc::clone(log) as _, TOPIC, limits, &log.catalogue);
         let groups = Coordinator::new(&config.kafka, budget, 1);
-        let clocks = Cell::new(Clocks { now: 0, wall: 1000 * DAY_MS });
+        let clocks = Cell::new(Clocks::new(0, 1000 * DAY_MS));
         let mut server = Fixture { log: Rc::clone(log), store, groups, clocks };
         server.load();
         server
@@ -171,8 +171,8 @@ impl Fixture {
 
     /// Advances both clocks.
     fn pass(&mut self, monotonic_ms: i64, wall_ms: i64) {
-        let Clocks { now, wall } = self.clocks.get();
-        self.clocks.set(Clocks { now: now + monotonic_ms, wall: wall + wall_ms });
+        let Clocks { now, wall, .. } = self.clocks.get();
+        self.clocks.set(Clocks::new(now + monotonic_ms, wall + wall_ms));
         let mut round = Round::new(self.clocks.get(), &mut self.store);
         self.groups.expire(&self.log.catalogue, &mut round);
         for (partition, failure) in self.groups.finish_round(round).failures {

@@ -22,13 +22,13 @@ use crate::format::remote::{
 use crate::log::METADATA_NAME;
 use crate::log::datadir::{Checkpoint, META};
 use crate::server::access::ACCESS_FILE_NAME;
-use crate::server::producer_ids;
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::reader::BucketView;
 use crate::server::remote::store::StoreError;
 use crate::server::topic_config::remembered::{INCOMPLETE, StoredSettings};
 use crate::server::topic_file::placement::TopicPlacement;
 use crate::server::topic_file::{self, StoredTopic, TopicFile, random_id};
+use crate::server::{clock_file, producer_ids};
 
 #[derive(Debug, Default)]
 pub(crate) struct RestoreReport {
@@ -173,6 +173,7 @@ pub(super) fn write_server_files(
         let id = write_dir_files(replica, (at, path), state, report)?;
         numbers.push(file.number_of(&render_uuid(id), path));
     }
+    write_file(&dir.join(clock_file::FILE_NAME), clock_file::render(&state.clock()))?;
     write_file(&dir.join(producer_ids::FILE_NAME), producer_ids::render(root.next_producer_id))?;
     file.generation = journal.node.generation;
     file.topics = root

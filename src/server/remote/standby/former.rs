@@ -16,6 +16,7 @@ use crate::format::remote::{Lease, LeaseState, UploadId};
 use crate::io::blocking::RESERVE_NAME;
 use crate::log::datadir::{CLEAN_MARKER, FENCED_PREFIX, META, REMOTE_CACHE_DIR, UNFINISHED_MARKER};
 use crate::server::access::ACCESS_FILE_NAME;
+use crate::server::clock_file;
 use crate::server::copies;
 use crate::server::producer_ids;
 use crate::server::remote::commit::{CommitError, Committer, STATE_FILE, probe};
@@ -29,7 +30,7 @@ use crate::server::tuning::calibration;
 use crate::throttle::log_seldom;
 
 /// The beginnings of the names in a data directory, other than those of partitions and checkpoints.
-const OWN_NAMES: [&str; 13] = [
+const OWN_NAMES: [&str; 14] = [
     ACCESS_FILE_NAME,
     CLEAN_MARKER,
     META,
@@ -38,6 +39,7 @@ const OWN_NAMES: [&str; 13] = [
     UNFINISHED_MARKER,
     calibration::FILE_NAME,
     change_log::FILE_NAME,
+    clock_file::FILE_NAME,
     copies::PREFIX,
     SUSPECTS_FLAG,
     journal::DIR_NAME,

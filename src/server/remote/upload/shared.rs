@@ -17,6 +17,7 @@ use super::progress::Membership;
 use super::run_state::{Health, Revision, RunState};
 use super::tracked::{Identity, Tracked};
 use super::transfer::Transfers;
+use crate::clock::ExpiryClock;
 use crate::format::identity::render_uuid;
 use crate::format::remote::{BucketState, PartitionPrefix, RootTopic, TickCatalogue, UploadId};
 use crate::log::CopiedEnd;
@@ -57,6 +58,7 @@ pub(super) struct UploadContext {
 pub(super) struct KnownTopics {
     pub revision: Revision,
     pub next_producer_id: i64,
+    pub clock: ExpiryClock,
     pub catalogue: TickCatalogue,
     pub partitions: BTreeMap<PartitionPrefix, Rc<Tracked>>,
 }
@@ -189,7 +191,7 @@ impl UploadContext {
 
     pub fn update(&self, inventory: Inventory) {
         let known = &mut *self.topics.borrow_mut();
-        known.catalogue.cluster_id = inventory.cluster_id;
+        (known.catalogue.cluster_id, known.clock) = (inventory.cluster_id, inventory.clock);
         known.next_producer_id = known.next_producer_id.max(inventory.next_producer_id);
         known.revision.access = known.revision.access.max(inventory.access_generation);
         let is_newer = inventory.revision > known.revision.topics;

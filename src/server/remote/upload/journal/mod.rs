@@ -165,6 +165,7 @@ impl JournalWriter<'_> {
             sequence: self.cx.head.borrow().journal.next,
             id: UploadId::random(),
             time_ms: host().wall_ms(),
+            clock: self.cx.topics.borrow().clock.history(),
             interval_ms: self.cx.interval.as_millis() as u64,
             next_producer_id: self.cx.topics.borrow().next_producer_id,
             ..Tick::default()
