@@ -12,7 +12,7 @@ use tracing::info;
 use super::audit::audit;
 use super::writer::{Habits, run_writer};
 use super::{
-    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, defaults, disk, pressure,
+    COMPACT_EAGERLY, KEPT, KEYS, LOGS, PLAIN, Scene, Simulation, defaults, disk, expiry, pressure,
     reassignments, remote_acks, standbys, topic_batches, wear,
 };
 use crate::settings::values::{Change, TIERED, random_changes, random_tiering_changes};
@@ -44,6 +44,8 @@ const ACTIONS: &[(u64, Action)] = &[
     (1, recreate_plain),
     (5, topic_batches::start),
     (4, |it, _| it.spawn_alone(Role::Mover, reassignments::move_one)),
+    (5, expiry::start_writer),
+    (3, expiry::jump_while_running),
     (2, plan_fault),
     (2, fill_disk),
     (3, wear::spoil_for_a_while),
@@ -269,6 +271,8 @@ pub async fn create(scene: &Scene, name: &str, partitions: i32, settings: &[Chan
         false => scene.has_remote_acks.then_some("false"),
     };
     let set = set.chain(remote_acks.map(|value| ("remote.acks", value)));
+    // A batch may be in flight while the clock jumps back.
+    let set = set.chain([("message.timestamp.after.max.ms", "9223372036854775807")]);
     Client::new(&scene.network).create_topic(name, partitions, &set.collect::<Vec<_>>()).await;
 }
 

@@ -7,8 +7,8 @@ use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog_wire::types::Micros;
 
 use super::{
-    KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, defaults, disk, maintenance, member,
-    topic_batches, wear,
+    KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, defaults, disk, expiry, maintenance,
+    member, topic_batches, wear,
 };
 use crate::support::simulated::{Patience, Server};
 use crate::transactions::client::{Role, outwait};
@@ -35,6 +35,7 @@ impl Simulation {
             });
         }
         self.tasks.spawn(Role::Auditor, topic_batches::check(Rc::clone(&scene)));
+        self.tasks.spawn(Role::Auditor, expiry::check(Rc::clone(&scene)));
         self.tasks.spawn(Role::Auditor, read_everything(Rc::clone(&scene.network)));
         self.tasks.spawn(Role::Auditor, member::check_offset(Rc::clone(&scene)));
         self.tasks.spawn(Role::Auditor, consumers::check_convergence(Rc::clone(&scene)));

@@ -4,7 +4,8 @@
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
 //! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny
-//! limits. `wear` damages the files, and `maintenance` repairs and moves them.
+//! limits. `wear` damages the files, and `maintenance` repairs and moves them. `expiry` makes
+//! clocks jump, and has two more topics.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -22,6 +23,7 @@ mod audit;
 mod consumers;
 mod defaults;
 mod disk;
+mod expiry;
 mod final_check;
 mod ledger;
 mod maintenance;
@@ -93,6 +95,10 @@ const SITUATIONS: &[&str] = &[
     "full directories",
     "full disks",
     "journals that erase",
+    "jumps of a running server's clock",
+    "jumps of the clock across a restart",
+    "old records",
+    "records under a clock that is behind",
     "journals with a short pool",
     "journals without descriptors",
     "lasting read errors",
@@ -143,6 +149,9 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "flushes by syncfs",
     "offloaded jobs",
     "offset commits",
+    "jumps of a running server's clock",
+    "jumps of the clock across a restart",
+    "old records only in the bucket",
     "owners that return as standbys",
     "partitions on another shard",
     "processes with a full control mailbox",
@@ -233,13 +242,14 @@ struct Simulation {
     world: World,
     tasks: Tasks,
     prng: Prng,
-    /// The seed chooses these seven, so that no kind of trouble is in every run.
+    /// The seed chooses these eight, so that no kind of trouble is in every run.
     dirs: Vec<&'static str>,
     bucket: Option<SimulatedBucket>,
     has_io_errors: bool,
     has_full_disks: bool,
     is_worn: bool,
     has_limits: bool,
+    has_clock_jumps: bool,
     crowds_left: u64,
     /// The running process has a small table of producers.
     limits_producers: bool,
@@ -262,6 +272,7 @@ impl Simulation {
         if seed % 5 == 3 {
             DIRS.iter().for_each(|dir| world.mount(Path::new(dir).join("kept-0")));
         }
+        crate::clock::set_clock_error(&world, 0);
         world.set_foreign_dirty_bytes(if seed % 7 == 5 { 1 << 40 } else { 0 });
         Simulation {
             scene: Rc::new(Scene {
@@ -288,6 +299,7 @@ impl Simulation {
             crowds_left: u64::from(seed.is_multiple_of(2)),
             is_worn: seed % 5 < 3,
             has_limits: !seed.is_multiple_of(6),
+            has_clock_jumps: seed % 7 < 4,
             limits_producers: false,
             first_id: 0,
             has_used_syncfs: false,
@@ -381,7 +393,9 @@ impl Simulation {
             options.limits
         );
         self.scene.placement.borrow_mut().is_starting = true;
-        let mut server = match Server::spawn(&self.world, &options) {
+        let mut spawned = Server::spawn(&self.world, &options);
+        expiry::undo_unsaved_jump_back(self, spawned.as_mut().ok());
+        let mut server = match spawned {
             Ok(server) => server,
             // An unreadable journal may hide a commit. The error passes, and has cost nothing.
             Err(why) if why.contains(".journal") && why.contains("repair") && self.world.heal() => {
@@ -417,7 +431,9 @@ impl Simulation {
         let t =
             [if self.bucket.is_some() { &TIERED[..] } else { &compact }, &COMPACT_EAGERLY].concat();
         let (plain, scene) = (actions::plain_settings(self), Rc::clone(&self.scene));
+        let has_bucket = self.bucket.is_some();
         self.tasks.spawn(Role::Admin, async move {
+            expiry::create_topics(&scene, has_bucket).await;
             let kept = [("flush.policy", "os"), ("retention.ms", "-1"), ("segment.bytes", "4000")];
             let own = kept.map(|(name, value)| (name, Some(value)));
             let own = &own[if scene.defaults.are_used { 2 } else { 0 }..];
@@ -442,6 +458,7 @@ impl Simulation {
         if is_start_cut {
             self.world.cut_after(self.prng.below(40 + 30 * self.dirs.len() as u64));
         }
+        expiry::maybe_jump_before_start(self);
         let started = self.start(Micros::from_ms(interval_ms));
         self.scene.count_if(started.is_err(), "crashes in a start");
         let has_started = started.is_ok();

@@ -50,7 +50,7 @@ impl Standbys {
         } else {
             world.kill()
         }
-        world.set_wall_ms(world.wall_ms() + self.prng.below(6000) as i64 - 3000);
+        super::expiry::set_standby_clock(&world, &mut self.prng);
         self.options.dirs.iter().for_each(|dir| world.make_dir_durably(dir));
         self.options.standby_after = Some(["60ms", "100ms", "300ms"][self.prng.below(3) as usize]);
         self.options.topic_defaults = if self.prng.below(4) == 0 { FOR_EVER } else { &[] };

@@ -8,18 +8,17 @@ use std::rc::Rc;
 use ringlog_engine::format::batch::{Codec, scan};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::Prng;
+use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
-use ringlog_kafka::{Code, RecordsRange};
 use ringlog_wire::errors::ErrorCode;
 use tracing::info;
 
 use super::actions::await_tick;
 use super::{Scene, Simulation};
+use crate::clock::append;
 use crate::support::kafka::{fetch, fetched, frame};
 use crate::support::simulated::Server;
-use crate::transactions::client::{
-    Client, Network, Role, alteration, first_error, is_retriable, until,
-};
+use crate::transactions::client::{Client, Role, alteration, first_error, is_retriable, until};
 
 const NAMES: u64 = 14;
 const PARTITIONS_MAX: usize = 3;
@@ -177,17 +176,10 @@ async fn fill(scene: &Scene, name: &str, topic: &mut Topic, partitions: usize) {
     for index in topic.records.len() as i32..partitions as i32 {
         let (mut builder, value) =
             (BatchBuilder::new(), format!("{name}-{index} {}", topic.setting));
-        builder.append(None, Some(value.as_bytes()), &[], scene.network.world.wall_ms());
+        // The built-in retention must keep a record from 1970.
+        builder.append(None, Some(value.as_bytes()), &[], 0);
         let batch = builder.finish(Codec::None, None).unwrap();
-        let records = RecordsRange { at: 0, len: batch.len() };
-        let partition_data = vec![PartitionProduceData { index, records }];
-        let data = TopicProduceData { name: name.into(), partition_data, ..Default::default() };
-        let request = ProduceRequest { acks: -1, topic_data: vec![data], ..Default::default() };
-        let (request, leader) =
-            (frame(11, request, batch), |it: &Network| it.leader((name, index)));
-        let error_of = |all: &ProduceResponse| all.responses[0].partition_responses[0].error_code;
-        let acked = client.repeat::<ProduceRequest>(leader, 11, &request, error_of).await.unwrap();
-        let offset = acked.responses[0].partition_responses[0].base_offset;
+        let offset = append(&mut client, (name, index), batch).await;
         topic.records.push(Acked { offset, value });
     }
 }

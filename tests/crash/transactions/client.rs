@@ -144,6 +144,8 @@ pub enum Role {
     Janitor,
     /// It changes many topics at once.
     Operator,
+    /// It appends records that only a wrong age would delete.
+    Archivist,
     /// It moves a partition to another shard.
     Mover,
     /// These three end a state of the disk after a while.
