@@ -53,6 +53,9 @@ pub struct JournalState {
     /// The owner's clock at the last tick, by which its successor tells a wrong one of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<ClockHistory>,
+    /// The logs of which that takeover has found only a part, with the offset at which it ends.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub partly_taken: BTreeMap<PartitionPrefix, i64>,
     pub node: NodeState,
     pub access: Option<AccessCopy>,
     #[serde(default)]

@@ -72,9 +72,7 @@ pub(super) fn write_logs(
             let (manifest, tail) = (view.manifest(&prefix)?, state.journal.tails.get(&prefix));
             let (log, is_in_cut) = (replica.log(&prefix), tail.is_some_and(|tail| tail.is_in_cut));
             let mut open = log.seal(damage)?;
-            // Such a copy has all acked records, and their commit may have been acked too.
-            let has_all_acked = is_in_cut || has_remote_acks && tail.is_some();
-            open.retain(|_| !has_all_acked || !has_coordinator);
+            open.retain(|_| !is_in_cut || !has_coordinator);
             report.abort_markers += open.len();
             write_active(log, open.iter().map(abort_marker).collect(), epoch)?;
             write_epochs(

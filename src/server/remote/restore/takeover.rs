@@ -1,16 +1,18 @@
 //! Makes a replica the owner of its bucket: fences the old server, and completes the directories.
 
+use std::collections::BTreeMap;
+
 use super::error::DamagePolicy;
 use super::metadata::{self, RestoreReport};
 use super::replica::Replica;
 use super::settings::Successor;
 use crate::format::checksum::crc32c;
-use crate::format::remote::ROOT_KEY;
+use crate::format::remote::{LogTail, PartitionPrefix, ROOT_KEY};
 use crate::log::TAKEOVER_EPOCHS;
 use crate::server::access::closed_file;
 use crate::server::remote::commit::{CommitError, Committer};
 use crate::server::remote::host::host;
-use crate::server::remote::reader::BucketView;
+use crate::server::remote::reader::{BucketView, Manifests};
 use crate::server::remote::store::{Store, StoreError};
 use crate::server::topic_config::TopicDefaults;
 
@@ -55,6 +57,7 @@ impl Takeover {
         for tail in head.journal.tails.values_mut() {
             tail.taken_at = tail.is_in_cut.then_some(tail.end);
         }
+        head.journal.partly_taken = partial_copies(committer.manifests(), &head.journal.tails);
         head.journal.leader_epoch = newest.saturating_add(TAKEOVER_EPOCHS);
         head.journal.node.generation = head.journal.node.generation.wrapping_add(GENERATION_MARGIN);
         // A new server starts its ids at the time in microseconds, so both bounds hold
@@ -89,6 +92,21 @@ impl Takeover {
         replica.finish()?;
         self.committer.finish_restore().map(|()| report)
     }
+}
+
+/// The end of each copy that has records, but is not in the cut.
+fn partial_copies(
+    manifests: &Manifests,
+    tails: &BTreeMap<PartitionPrefix, LogTail>,
+) -> BTreeMap<PartitionPrefix, i64> {
+    let sealed_end = |log| Some(manifests.get(log)?.manifest.as_ref().ok()?.end());
+    let outside = manifests.keys().chain(tails.keys());
+    let outside = outside.filter(|log| !tails.get(log).is_some_and(|tail| tail.is_in_cut));
+    let ends = outside.filter_map(|log| {
+        let end = sealed_end(log).max(tails.get(log).map(|tail| tail.end));
+        Some((log.clone(), end.filter(|end| *end > 0)?))
+    });
+    ends.collect()
 }
 
 /// Downloads the file of users and ACLs, if the old server had one.

@@ -113,6 +113,12 @@ impl Succession {
                     "the bucket has lost segments of {name}, which `ringlog remote verify` names. \
                      The successor has its other records up to the takeover"
                 ));
+            } else if let Some(end) = prefix(log).and_then(|it| journal.partly_taken.get(&it)) {
+                // A copy also leaves the cut if the log differs from it.
+                dir.doubt = Some(format!(
+                    "the successor has taken an incomplete copy of {name}, so it probably has the \
+                     records before offset {end}"
+                ));
             }
             let (Range { start, end }, topic) = (log.lost()?, log.topic.clone());
             if start < end {
