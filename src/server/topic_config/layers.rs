@@ -56,7 +56,9 @@ impl TopicLayers {
             // A topic's own flush policy replaces the server's bounds too.
             None if KAFKAS_FLUSH.contains(&name) && self.own.contains_key("flush.policy") => None,
             None => {
-                let servers = server.get(name).or_else(|| self.remembered.get(name));
+                let (given, kept) = (server.get(name), self.remembered.get(name));
+                // Only the topic itself can end a copy that it has.
+                let servers = if name == COPY { kept.or(given) } else { given.or(kept) };
                 servers.map(|value| (value.clone(), ConfigSource::Server))
             }
         };
@@ -172,8 +174,8 @@ impl TopicDefaults {
         notices::of(&self.values(&new), ConfigSource::Server, self.has_store())
     }
 
-    /// Returns true if a topic is compacted. The cleaner asks this of all topics in each round, so it
-    /// resolves no other setting.
+    /// Returns true if a topic is compacted. The cleaner asks this of all topics in each round, so
+    /// it resolves no other setting.
     pub fn compacts(&self, stored: &StoredSettings) -> bool {
         const NAME: &str = "cleanup.policy";
         let servers = || self.given.get(NAME).map(Value::to_string);

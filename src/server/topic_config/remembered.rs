@@ -13,7 +13,7 @@ const PREFIX: &str = "ringlog.";
 /// A setting's name follows. The value stands in for the server's default while that is not given.
 const DEFAULT_PREFIX: &str = "ringlog.default.";
 /// The topic has been served by a pair, so it has `remote.acks` unless a setting stands in the way.
-pub(super) const PAIRED: &str = "ringlog.paired";
+pub(crate) const PAIRED: &str = "ringlog.paired";
 /// A person has said that the topic needs no copy, so it may be empty after a takeover.
 pub(super) const OPTED_OUT: &str = "ringlog.opted.out";
 /// The partitions that stay offline, because a takeover or a restore has not brought all their

@@ -23,6 +23,7 @@ use crate::server::dirs::{
     DataDirs, DirResult, FoundPartition, ReplayThreads, ReplayedJournal, Unservable, syncfs_pays,
 };
 use crate::server::error::{ControlError, path_error};
+use crate::server::topic_config::remembered::PAIRED;
 use crate::server::topic_config::{Inheritance, TopicDefaults, kept_defaults, state_retention};
 use crate::server::topic_file::{FILE_NAME, NOWHERE, StoredTopic, TopicFile, random_id, topic_id};
 
@@ -45,7 +46,9 @@ pub(super) fn remember_defaults(
     file: &mut TopicFile,
     defaults: &TopicDefaults,
 ) -> Inheritance {
-    let is_paired = config.remote().is_some_and(|remote| remote.standby_after.is_some());
+    // A standby may still take over by itself, although this start lacks the flag.
+    let is_paired = config.remote().is_some_and(|remote| remote.standby_after.is_some())
+        || file.topics.iter().any(|topic| topic.configs.contains_key(PAIRED));
     let kafka = &mut config.kafka;
     let inheritance = Inheritance { is_paired, state_retentions: kafka.given_retentions };
     let mut kept = BTreeMap::<String, usize>::new();

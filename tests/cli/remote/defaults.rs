@@ -8,6 +8,7 @@ use ringlog_client::blocking::Producer;
 use super::acks::append;
 use super::history::wait_for_state;
 use super::restore::{ask, restore, wait_for_copy};
+use super::salvage::fenced_dirs;
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, first_owner, following, get, promote, serving};
 use super::upload::alter;
@@ -68,7 +69,13 @@ fn remote_acks_yield_to_explicit_settings_and_outlast_a_forgotten_flag() {
     for (flags, acks) in [(&[][..], "true"), (&["--topic-default=remote.acks=false"], "false")] {
         assert!(owner.stop().success());
         owner = site.serve("a", flags);
-        assert_eq!([setting(&owner, "t", ACKS), setting(&owner, "t", COPY)], [acks, "true"]);
+        create(&owner, acks, &[]);
+        for topic in ["t", acks] {
+            assert_eq!(
+                [setting(&owner, topic, ACKS), setting(&owner, topic, COPY)],
+                [acks, "true"]
+            );
+        }
     }
     site.s3.inject(|_| Some(Fault::Down));
     append(&owner, "t", "a1");
@@ -110,6 +117,36 @@ fn a_partition_without_a_copy_stays_offline_through_takeovers_until_its_loss_is_
     assert!(owner.stop().success());
     assert_eq!(restore(&site, "d", &[]).0, 0);
     assert_eq!(read(&site.serve("d", &[]), ReadUncommitted), "b1 b2 b3");
+}
+
+#[test]
+fn an_incomplete_copy_leaves_no_transaction_hanging_and_no_record_to_salvage_twice() {
+    let site = Site::new();
+    let mut owner = first_owner(&site, ANY_PORT, &SOON);
+    create(&owner, "t", &[]);
+    append(&owner, "t", "a1");
+    let mut producer = producer(&owner, "one");
+    send(&mut producer, "b1");
+    alter(&owner, &[(ACKS, "false"), ("remote.log.copy.disable", "true")]);
+    producer.abort().unwrap();
+    append(&owner, "t", "c1");
+    // The copy is resumed, but cannot catch up.
+    site.s3.inject(|it| (it.is_write() && it.key.ends_with(".log")).then_some(Fault::Down));
+    ask(
+        &owner,
+        "topic alter t --delete-config remote.acks --delete-config remote.log.copy.disable",
+    );
+    assert!(!owner.stop().success());
+    site.s3.heal();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    let successor = site.serve("b", &[]);
+    ask(&successor, "topic alter t --accept-loss");
+    append(&successor, "t", "d1");
+    assert_committed(&successor, "a1 d1");
+    let _former = following(&site, "a", ANY_PORT, &[]);
+    let (code, printed, why) =
+        crate::run(&["remote", "salvage", &fenced_dirs(&site, "a")[0], "--topic=t"]);
+    assert!(code == 1 && printed.is_empty() && why.contains("before offset 2"), "{why}");
 }
 
 #[test]

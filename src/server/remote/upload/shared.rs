@@ -145,8 +145,8 @@ impl UploadContext {
         self.link.order(&partition.id.entry, LogOrder::Halted);
     }
 
-    /// Tells the shards how far the journal has their logs, after a tick for the last cut. Unless it
-    /// `has_transactions`, a coordinator's log has stalled.
+    /// Tells the shards how far the journal has their logs, after a tick for the last cut. Unless
+    /// it `has_transactions`, a coordinator's log has stalled.
     pub fn tell_copied_ends(&self, has_transactions: bool) {
         let (head, known) = (self.head.borrow(), self.topics.borrow());
         let mut internal =
