@@ -1,4 +1,7 @@
-//! Text helpers for messages: word wrapping, "did you mean" suggestions, and control characters.
+//! Text helpers for messages: word wrapping, "did you mean" suggestions, secrets, and control
+//! characters.
+
+use ringlog_client::internals::files::HIDDEN;
 
 /// Minimum Jaro-Winkler similarity for a suggestion.
 const ALIKE: f64 = 0.75;
@@ -28,6 +31,16 @@ pub fn did_you_mean<'a>(typed: &str, words: impl IntoIterator<Item = &'a str>) -
     let alike = words.into_iter().map(|word| (strsim::jaro_winkler(typed, word), word));
     let best = alike.filter(|(alike, _)| *alike >= ALIKE).max_by(|a, b| a.0.total_cmp(&b.0));
     best.map_or(String::new(), |(_, word)| format!("; did you mean {word:?}?"))
+}
+
+/// Returns true for a URL or an address with a login in it, and for the contents of a PEM file.
+pub(crate) fn may_have_secret(value: &str) -> bool {
+    value.contains('@') || value.contains("-----BEGIN")
+}
+
+/// Quotes a value that is refused, unless it may have a secret.
+pub(crate) fn quoted(value: &str) -> String {
+    if may_have_secret(value) { HIDDEN.to_owned() } else { format!("{value:?}") }
 }
 
 /// Returns true for a character with which a text can take over its display: a C0 or C1 control, a

@@ -142,6 +142,9 @@ pub fn main() -> ExitCode {
     let matches = usage::parse(command_line(), tips::TIPS);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     log_to_stderr();
+    if !matches!(cli.command, Command::Man(_)) {
+        crate::io::process::owner::keep_new_files_private();
+    }
     let done = match cli.command {
         Command::Serve(args) => args.run(),
         Command::Topic(args) => topic::run(&args),

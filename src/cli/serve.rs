@@ -80,9 +80,6 @@ impl ServeArgs {
         let sources = sources.unwrap_or_else(|error| refuse(&error.to_string()));
         if self.print_config || self.check {
             let resolved = resolve(&sources, self.print_config);
-            for warning in resolved.iter().flat_map(|(config, _)| config.path_warnings()) {
-                eprint_line(&format!("warning: {warning}"));
-            }
             return match resolved {
                 Ok((config, defaults)) if self.check => {
                     check(&config, self.config.as_deref());

@@ -1,5 +1,6 @@
 //! Parses the arguments of `ringlog` and `ringlog-bench`. Beyond what clap does, it keeps the
-//! examples of `--help` in one piece, checks every path, and knows the flags of other tools.
+//! examples of `--help` in one piece, checks every path, repeats no secret, and knows the flags of
+//! other tools.
 
 use std::any::TypeId;
 use std::ffi::OsString;
@@ -8,10 +9,11 @@ use std::path::{Path, PathBuf};
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, Error};
+use ringlog_client::internals::files::HIDDEN;
 
 use super::help::with_verbatim_examples;
-use super::output::eprint_line;
-use crate::server::config::paths::path_warning;
+use crate::server::config::paths::check_expanded;
+use crate::text::may_have_secret;
 
 /// Advice for arguments that people know from other tools.
 pub struct Tip {
@@ -28,10 +30,30 @@ pub fn parse(command: Command, tips: &[Tip]) -> ArgMatches {
     let mut command = with_verbatim_examples(command);
     let matches = command.try_get_matches_from_mut(&args).unwrap_or_else(|mut error| {
         correct_tip(&mut error, &mut command, args.get(1..).unwrap_or_default(), tips);
+        hide_secrets(&mut error, args.get(1).is_some_and(|name| name == "user"));
         error.exit()
     });
-    warn_of_paths(&command, &matches);
+    if let Err(why) = check_paths(&command, &matches) {
+        Error::raw(ErrorKind::ValueValidation, why + "\n").exit()
+    }
     matches
+}
+
+/// Takes a refused value out of the error if it may be a secret. After `ringlog user`, a surplus
+/// word is probably a password, and so is the second half of `NAME:PASSWORD` for any name.
+fn hide_secrets(error: &mut Error, is_about_users: bool) {
+    let is_surplus = error.kind() == ErrorKind::UnknownArgument;
+    let kind = if is_surplus { ContextKind::InvalidArg } else { ContextKind::InvalidValue };
+    let Some(value) = error.get(kind).map(ToString::to_string) else { return };
+    let argument = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    let is_name = is_about_users || argument.starts_with("--user ");
+    if may_have_secret(&value)
+        || is_name && value.contains(':')
+        || is_about_users && is_surplus && !value.starts_with("--")
+    {
+        error.insert(kind, ContextValue::String(HIDDEN.into()));
+        error.remove(ContextKind::Suggested);
+    }
 }
 
 /// Replaces clap's guess, which goes by spelling alone, where `tips` know what was meant.
@@ -70,19 +92,19 @@ fn usage(command: &mut Command, args: &[OsString]) -> StyledStr {
     }
 }
 
-/// Warns of unexpanded paths in all arguments, also in those from the environment.
-fn warn_of_paths(command: &Command, matches: &ArgMatches) {
+/// Refuses unexpanded paths in all arguments, also in those from the environment.
+fn check_paths(command: &Command, matches: &ArgMatches) -> Result<(), String> {
     if let Some((name, inner)) = matches.subcommand() {
-        return command.find_subcommand(name).into_iter().for_each(|it| warn_of_paths(it, inner));
+        return command.find_subcommand(name).map_or(Ok(()), |it| check_paths(it, inner));
     }
     // The server checks its settings itself, together with those from its file.
     let args = command.get_arguments();
     let args = args.filter(|arg| command.get_name() != "serve" || arg.get_id() == "config");
     for arg in args.filter(|arg| arg.get_value_parser().type_id() == TypeId::of::<PathBuf>()) {
-        let name = arg.get_long().map_or("the path".to_owned(), |flag| format!("--{flag}"));
-        let values = matches.get_raw(arg.get_id().as_str()).into_iter().flatten();
-        for warning in values.filter_map(|value| path_warning(&name, Path::new(value))) {
-            eprint_line(&format!("warning: {warning}"));
+        let name = arg.get_long().map_or("a path".to_owned(), |flag| format!("--{flag}"));
+        for value in matches.get_raw(arg.get_id().as_str()).into_iter().flatten() {
+            check_expanded(Path::new(value)).map_err(|why| format!("{name}: {why}"))?;
         }
     }
+    Ok(())
 }

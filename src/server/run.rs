@@ -15,7 +15,7 @@ use super::access::choose_login;
 use super::cleaner::Cleaner;
 use super::config::{EngineFlag, Flags, ServerConfig, Storage};
 use super::control::{Control, Phase};
-use super::dirs::DataDirs;
+use super::dirs::{DataDirs, privacy};
 use super::dispatcher::{DispatcherThread, Work};
 use super::error::RunError;
 use super::login::Certificates;
@@ -146,9 +146,7 @@ fn launch(
         Err(refusal @ RunError::Config(_)) => return Err(refusal),
         chosen => chosen.map(|login| config.exposures(login)).unwrap_or_default(),
     };
-    for warning in
-        config.path_warnings().into_iter().chain(config.contradictions()).chain(exposures)
-    {
+    for warning in config.contradictions().into_iter().chain(exposures) {
         tracing::warn!("{warning}");
     }
     if config.memory.is_small() {
@@ -203,13 +201,16 @@ fn raise_limits(config: &ServerConfig) {
     }
 }
 
-/// Gives up root's rights. This thread starts all others that write to the data directories.
+/// Gives up root's rights, and closes the records to other users. This thread starts all others
+/// that write to the data directories.
 fn switch_user(config: &ServerConfig) -> Result<(), RunError> {
     let (first, others) = config.data_dirs.split_first().expect("the settings have a directory");
     let remote = config.remote();
     let keys = remote.as_ref().and_then(|remote| remote.location.credentials.file());
     let inputs: Vec<_> = others.iter().map(|dir| dir.as_path()).chain(keys).collect();
-    owner::switch_to_owner(first, &inputs).map_err(RunError::Failed)
+    owner::switch_to_owner(first, &inputs).map_err(RunError::Failed)?;
+    config.data_dirs.iter().for_each(|dir| privacy::close_to_others(dir));
+    Ok(())
 }
 
 /// Moves this thread to the cores without a shard, and starts the log's thread there.
@@ -354,6 +355,7 @@ fn step(
     if Instant::now() >= *next_reports {
         control.take_damage_reports();
         control.watch_clock();
+        control.fail_overdue_access_changes();
         *next_reports = Instant::now() + REPORTS_INTERVAL;
     }
     let left = next_checkpoint.saturating_duration_since(Instant::now()).min(REPORTS_INTERVAL);
@@ -397,7 +399,9 @@ fn start_uploader(
             UploadParams { config, first_dir, dirs, drives, large_max, monitor, control, shards };
         Uploader::start(params).map_err(RunError::Failed)
     };
-    config.remote().zip(monitor.clone()).map(start).transpose()
+    let uploader = config.remote().zip(monitor.clone()).map(start).transpose()?;
+    uploader.iter().for_each(|it| control.confirm_access_by(it.ticks()));
+    Ok(uploader)
 }
 
 fn start_shards(

@@ -27,6 +27,7 @@ mod owner;
 mod page;
 mod paths;
 mod pipes;
+mod privacy;
 mod produce;
 mod rebuild;
 mod remote;

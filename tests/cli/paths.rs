@@ -1,4 +1,4 @@
-//! Paths that were meant for a shell, or for another command, do not pass unnoticed.
+//! Paths that were meant for a shell, or for another command, are refused.
 
 use std::fs;
 use std::path::Path;
@@ -13,13 +13,11 @@ fn run_in(dir: &Path, line: &str, variables: &[(&str, &str)]) -> (i32, String, S
 }
 
 #[test]
-fn a_path_that_no_shell_has_expanded_is_reported_wherever_it_is_given() {
+fn a_path_that_no_shell_has_expanded_is_refused_wherever_it_is_given() {
     let dir = tempfile::tempdir().unwrap();
     let reported = |line: &str, variables: &[(&str, &str)]| {
-        let (_, _, notes) = run_in(dir.path(), line, variables);
-        assert_eq!(notes.matches("write the full path").count(), 1, "{line}: {notes}");
-        // Some commands create this directory, which would silence the next warning.
-        let _ = fs::remove_dir_all(dir.path().join("~"));
+        let (code, _, notes) = run_in(dir.path(), line, variables);
+        assert!(code != 0 && notes.contains("write the full path"), "{line}: {notes}");
     };
     for settings in [
         "data-dir = '~/d'",
@@ -39,6 +37,8 @@ fn a_path_that_no_shell_has_expanded_is_reported_wherever_it_is_given() {
     let store = "--remote=s3://logs/prod --remote-endpoint=http://127.0.0.1:1";
     for line in [
         "serve --check --data-dir=d,~/e",
+        "serve --listen=127.0.0.1:0 --data-dir=~/d",
+        "serve --print-config --data-dir=$HOME/d",
         "serve --check --config=~/ringlog.toml",
         "user add alice --data-dir=~/d",
         "explore . --html=~/page.html",
@@ -47,10 +47,7 @@ fn a_path_that_no_shell_has_expanded_is_reported_wherever_it_is_given() {
     ] {
         reported(line, &[]);
     }
-    for released in ["user add alice --data-dir=~/d", "serve --check --data-dir=$HOME/d"] {
-        let (code, _, notes) = run_in(dir.path(), released, &[]);
-        assert!(code == 0 && notes.contains("is taken literally"), "{released}: {notes}");
-    }
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
 }
 
 #[test]
@@ -68,11 +65,12 @@ fn data_that_an_earlier_version_stored_below_a_tilde_is_still_served() {
 }
 
 #[test]
-fn a_list_of_data_directories_does_not_become_the_name_of_one_in_silence() {
+fn a_list_of_data_directories_does_not_become_the_name_of_one() {
     for line in ["user add alice", "acl grant alice read --all"] {
         let dir = tempfile::tempdir().unwrap();
         let (code, _, notes) = run_in(dir.path(), &format!("{line} --data-dir a,b/c"), &[]);
-        assert!(code == 0 && notes.contains("only the first data directory"), "{line}: {notes}");
+        assert!(code == 1 && notes.contains("only the first data directory"), "{line}: {notes}");
+        fs::create_dir(dir.path().join("a,b")).unwrap();
         let (code, _, notes) = run_in(dir.path(), &format!("{line} --data-dir a,b/d"), &[]);
         assert!(code == 0 && !notes.contains("only the first"), "`a,b` exists: {notes}");
     }

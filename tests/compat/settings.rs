@@ -188,7 +188,7 @@ fn the_settings_of_security_and_tiering_are_taken_from_variables_and_from_the_fi
 }
 
 #[test]
-fn a_path_with_a_tilde_or_a_variable_is_taken_literally_with_a_warning() {
+fn a_path_with_a_tilde_or_a_variable_is_taken_literally_if_it_exists() {
     let home = tempfile::tempdir().expect("a directory");
     let file = "data-dir = ['~/d', '$DISK/d']\nlisten = '127.0.0.1:0'\nshards = 1\n";
     fs::write(home.path().join("ringlog.toml"), file).expect("written");
@@ -197,13 +197,14 @@ fn a_path_with_a_tilde_or_a_variable_is_taken_literally_with_a_warning() {
         command.args(["serve", "--config=ringlog.toml"]).current_dir(&home);
         command
     };
+    assert_eq!(serve().output().expect("runs").status.code(), Some(2));
+    ["~", "$DISK"].iter().for_each(|dir| fs::create_dir(home.path().join(dir)).expect("created"));
     for flag in ["--check", "--print-config"] {
         let output = serve().arg(flag).output().expect("runs");
         assert!(String::from_utf8_lossy(&output.stdout).contains("$DISK/d"), "{output:?}");
     }
     let mut server = Server::spawn_command(serve(), &home.path().join("server.log"), |_| {});
     server.await_listening(1);
-    assert_eq!(server.log_text().matches("is taken literally").count(), 2);
     assert!(["~/d", "$DISK/d"].iter().all(|dir| home.path().join(dir).is_dir()));
 }
 

@@ -24,6 +24,19 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// What a message has in place of a value that may be a secret.
+pub const HIDDEN: &str = "(not shown, in case it is a secret)";
+
+/// Quotes the path of a key or password file. People also give the secret itself there, so this
+/// shows only what is plainly a path.
+pub fn shown(path: &Path) -> String {
+    let is_usual =
+        |end| ["cer", "crt", "key", "password", "pem", "txt"].iter().any(|it| end == *it);
+    let is_path = path.extension().is_some_and(is_usual)
+        || path.ancestors().any(|step| step.file_name().is_some() && step.exists());
+    if is_path { format!("{path:?}") } else { HIDDEN.to_owned() }
+}
+
 /// The place at which bytes are not text.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {}", Self::ADVICE)]

@@ -143,6 +143,8 @@ pub enum ToControl {
     SaveStart { shard: ShardId, handle: Handle },
     /// A write or flush of this partition failed: its directory may have failed, too.
     Poisoned(Handle),
+    /// A tick has the users and ACLs of this generation.
+    AccessCopied(u64),
     /// Appends fail because their disk is full. This is repeated every second.
     LacksSpace,
     /// A log has suspect bytes. The reply is [`ToShard::Inspected`].

@@ -11,15 +11,14 @@ use clap::Args;
 use ringlog_kafka::{ApiRequest, Code};
 
 use super::Failure;
-use super::args::warn_of_list;
+use super::args::refuse_list;
 use super::connection::ServerArgs;
 use super::connection::coordinator::CoordinatorClient;
-use super::output::eprint_line;
 use super::output::render::escaped;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
-use crate::server::access::AccessStore;
-use crate::server::remote::commit::is_paired;
+use crate::server::access::{AccessStore, is_being_filled, is_later_dir};
+use crate::server::remote::commit::{Committer, is_paired};
 
 /// Where the users and ACLs are.
 #[derive(Args, Debug)]
@@ -27,7 +26,8 @@ struct AccessTarget {
     /// Work on the first data directory of a stopped server. This needs no login.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// With --data-dir of a pair's owner: its standby is stopped too, so print no warning.
+    /// With --data-dir of a server that has a bucket: no standby runs or has taken over, and you
+    /// will start this server before any.
     #[arg(long, requires = "data_dir")]
     standby_stopped: bool,
     #[command(flatten)]
@@ -40,18 +40,30 @@ enum AccessAdmin {
 }
 
 impl AccessTarget {
-    /// Opens the users and ACLs for a change.
+    /// Opens the users and ACLs for a change that may take access away.
     fn open(&self) -> Result<AccessAdmin, Failure> {
+        self.open_unless(|dir| Committer::require_no_prefix(dir).is_err())
+    }
+
+    /// Refuses a change of a stopped server that its bucket `could_undo`.
+    fn open_unless(&self, could_undo: fn(&Path) -> bool) -> Result<AccessAdmin, Failure> {
         let admin = self.open_to_read()?;
-        if self.data_dir.as_deref().is_some_and(is_paired) && !self.standby_stopped {
-            // The change is safe if the standby is stopped, which this directory cannot tell.
-            eprint_line(
-                "warning: this server is one of a pair. If its standby takes over, or has already, \
-                 this change is lost. Stop the standby first and then the owner, make the change \
-                 on the owner with --standby-stopped, and start the owner first",
-            );
-        }
-        Ok(admin)
+        let Some(dir) = &self.data_dir else { return Ok(admin) };
+        let why = if is_later_dir(dir) {
+            "it is not its server's first data directory, which has the users and ACLs: name that \
+             one. If it is lost, give it up with `ringlog dirs remove`"
+        } else if is_being_filled(dir) {
+            "a standby or a restore is filling it, and will replace its users and ACLs with those \
+             in the bucket. Make the change on the server that owns the bucket"
+        } else if could_undo(dir) && !self.standby_stopped {
+            "its bucket would lack this change, so a takeover or a restore would undo it. Make it \
+             on the running owner, without --data-dir. If that is impossible, stop any standby and \
+             then the owner, repeat this on the owner with --standby-stopped, and start the owner \
+             first"
+        } else {
+            return Ok(admin);
+        };
+        Err(failed(dir, &why))
     }
 
     fn open_to_read(&self) -> Result<AccessAdmin, Failure> {
@@ -66,19 +78,20 @@ impl AccessTarget {
         Ok(AccessAdmin::Offline { store: AccessStore::open(dir)?, _lock: lock })
     }
 
-    /// Like [`Self::open`], but creates the data directory, since users precede the first start.
+    /// Opens them for a new user or grant. It creates the data directory, since users precede the
+    /// first start.
     fn create(&self) -> Result<AccessAdmin, Failure> {
         if let Some(dir) = self.data_dir.as_ref().filter(|dir| !dir.exists()) {
-            warn_of_list(dir);
+            refuse_list(dir)?;
             switch_to_owner(dir, &[])?;
             fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
-            rustix::fs::syncfs(fs::File::open(dir)?).map_err(|error| failed(dir, &error.into()))?;
+            rustix::fs::syncfs(fs::File::open(dir)?).map_err(|error| failed(dir, &error))?;
         }
-        self.open()
+        self.open_unless(is_paired)
     }
 }
 
-fn failed(dir: &Path, error: &std::io::Error) -> Failure {
+fn failed(dir: &Path, error: &impl std::fmt::Display) -> Failure {
     Failure(format!("data directory {}: {error}", dir.display()))
 }
 

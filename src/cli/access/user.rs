@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use ringlog_client::internals::files;
 use ringlog_kafka::messages::*;
 use ringlog_kafka::{Code, SecretBytes};
+use rustix::fs::{FileType, Mode, fchmod, fstat};
 use serde_json::json;
 
 use super::{AccessAdmin, AccessTarget, acl, check};
@@ -25,9 +26,10 @@ Examples:
   ringlog user password alice --password-stdin < new.password
 
 A new password is generated and printed once, unless --password-stdin gives one.
-The server gets only a salted hash of it. A new user has no rights: see
-`ringlog acl`. With --data-dir the commands work on a stopped server, which
-creates the first administrator, or ends a lockout.")]
+A file that it is printed to is closed to other users. The server gets only a
+salted hash of it. A new user has no rights: see `ringlog acl`. With --data-dir
+the commands work on a stopped server, which creates the first administrator and
+so turns logins on, or ends a lockout.")]
 pub struct UserArgs {
     #[command(subcommand)]
     action: UserAction,
@@ -78,9 +80,10 @@ pub fn run(args: &UserArgs) -> Result<(), Failure> {
     match &args.action {
         UserAction::Add { new, admin } => add(new, *admin),
         UserAction::Password(new) => {
+            let password = new.password()?;
             let admin = &mut new.target.open()?;
             credentials(admin, &new.name)?.ok_or_else(|| unknown(&new.name))?;
-            set_password(admin, new)?;
+            set_password(admin, new, &password)??;
             eprint_line(&format!("changed the password of {:?}", new.name));
             Ok(())
         }
@@ -90,6 +93,7 @@ pub fn run(args: &UserArgs) -> Result<(), Failure> {
 }
 
 fn add(new: &NewPassword, is_admin: bool) -> Result<(), Failure> {
+    let password = new.password()?;
     let (admin, name) = (&mut new.target.create()?, &new.name);
     if credentials(admin, name)?.is_some() {
         return Err(Failure(format!(
@@ -97,7 +101,7 @@ fn add(new: &NewPassword, is_admin: bool) -> Result<(), Failure> {
         )));
     }
     let inherited = acl::count(admin, name)?;
-    set_password(admin, new)?;
+    let confirmed = set_password(admin, new, &password)?;
     if inherited > 0 {
         eprint_line(&format!(
             "warning: the name {name:?} already had ACLs ({inherited}), which apply to the new \
@@ -107,17 +111,47 @@ fn add(new: &NewPassword, is_admin: bool) -> Result<(), Failure> {
     if is_admin {
         acl::grant_everything(admin, name)?;
     }
+    confirmed?;
     let rights = if is_admin { " with all rights" } else { "; `ringlog acl grant` gives rights" };
     eprint_line(&format!("added the user {name:?}{rights}"));
     Ok(())
 }
 
-fn set_password(admin: &mut AccessAdmin, new: &NewPassword) -> Result<(), Failure> {
-    let password = if new.password_stdin {
-        read_password()?
-    } else {
-        format!("{:032x}", u128::from_be_bytes(random_bytes()))
+impl NewPassword {
+    /// Call this while root still has its rights, because standard output may be its file.
+    fn password(&self) -> Result<String, Failure> {
+        if self.password_stdin {
+            return read_password();
+        }
+        close_output_to_others()?;
+        Ok(format!("{:032x}", u128::from_be_bytes(random_bytes())))
+    }
+}
+
+/// The shell has created a redirected file under its own umask.
+fn close_output_to_others() -> Result<(), Failure> {
+    let is_open = || {
+        fstat(std::io::stdout()).is_ok_and(|it| {
+            FileType::from_raw_mode(it.st_mode).is_file() && it.st_mode & 0o077 != 0
+        })
     };
+    // Some file systems have no modes, and report success.
+    if is_open() && (fchmod(std::io::stdout(), Mode::RUSR | Mode::WUSR).is_err() || is_open()) {
+        return Err(Failure(
+            "other users can read the file that the password would be printed to, and this command \
+             cannot change that. Print it to a new file after `umask 077`"
+                .into(),
+        ));
+    }
+    Ok(())
+}
+
+/// The inner error means that the password is in force, and was printed, but is not confirmed.
+fn set_password(
+    admin: &mut AccessAdmin,
+    new: &NewPassword,
+    password: &str,
+) -> Result<Result<(), Failure>, Failure> {
     let upsertions = ScramHash::ALL.map(|hash| {
         let salt = random_bytes::<NEW_SALT_BYTES>();
         let salted = hash.salt_password(password.as_bytes(), &salt, SCRAM_ITERATIONS);
@@ -130,8 +164,12 @@ fn set_password(admin: &mut AccessAdmin, new: &NewPassword) -> Result<(), Failur
         }
     });
     let upsertions = upsertions.into();
-    alter(admin, AlterUserScramCredentialsRequest { upsertions, deletions: Vec::new() })?;
-    if new.password_stdin { Ok(()) } else { print_line(&password) }
+    let confirmed =
+        alter(admin, AlterUserScramCredentialsRequest { upsertions, deletions: Vec::new() })?;
+    if !new.password_stdin {
+        print_line(password)?;
+    }
+    Ok(confirmed)
 }
 
 /// Reads a password as `--password-file` does, but refuses further lines.
@@ -155,7 +193,7 @@ fn remove(admin: &mut AccessAdmin, name: &str) -> Result<(), Failure> {
     credentials(admin, name)?.ok_or_else(|| unknown(name))?;
     let revoked = acl::count_allowing(admin, name)?;
     let deletions = vec![ScramCredentialDeletion { name: name.into(), mechanism: WHOLE_USER_CODE }];
-    alter(admin, AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() })?;
+    alter(admin, AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() })??;
     print_line(&format!("removed the user {name:?}; ACLs removed: {revoked}"))
 }
 
@@ -193,12 +231,14 @@ fn credentials(
     Ok(Some(found.credential_infos))
 }
 
+/// Changes one user. The inner error means that the change is in force, but not confirmed.
 fn alter(
     admin: &mut AccessAdmin,
     request: AlterUserScramCredentialsRequest,
-) -> Result<(), Failure> {
-    let results = admin.ask(request)?.results;
-    results.iter().try_for_each(|one| check(one.error_code, one.error_message.as_deref()))
+) -> Result<Result<(), Failure>, Failure> {
+    let result = admin.ask(request)?.results.pop().ok_or("the server's answer has no user")?;
+    let checked = check(result.error_code, result.error_message.as_deref());
+    if result.error_code == Code::REQUEST_TIMED_OUT { Ok(checked) } else { checked.map(Ok) }
 }
 
 fn unknown(name: &str) -> Failure {

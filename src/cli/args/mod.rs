@@ -5,7 +5,6 @@ pub mod time;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use super::output::eprint_line;
 use crate::server::config::paths::check_expanded;
 
 /// Parses the path of an existing directory. Anything else is a usage error (exit code 2).
@@ -19,16 +18,17 @@ pub fn directory(text: &str) -> Result<PathBuf, String> {
     }
 }
 
-/// Warns before a `--data-dir` is created whose name looks like a list. `serve` splits its own at
-/// commas, so it would never look into that directory.
-pub fn warn_of_list(dir: &Path) {
+/// Refuses to create a `--data-dir` whose name looks like a list. `serve` splits its own at commas,
+/// so it would never look into that directory.
+pub fn refuse_list(dir: &Path) -> Result<(), String> {
     let has_comma = |name: &OsStr| name.as_encoded_bytes().contains(&b',');
     if dir.ancestors().any(|step| step.file_name().is_some_and(has_comma) && !step.exists()) {
-        eprint_line(&format!(
-            "warning: --data-dir {dir:?} counts as one new directory. If it is the server's list, \
-             repeat this command with only the first data directory"
+        return Err(format!(
+            "--data-dir {dir:?} looks like a list, but would be one new directory. Give `user` and \
+             `acl` only the first data directory, and repeat the flag for a restore"
         ));
     }
+    Ok(())
 }
 
 /// Parses a leader epoch, which is 0 or more.

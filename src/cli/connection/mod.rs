@@ -48,6 +48,7 @@ pub struct ServerArgs {
         long = "server",
         id = "server",
         env = "RINGLOG_SERVER",
+        hide_env_values = true,
         default_value = "127.0.0.1:7440",
         value_name = "HOST:PORT",
         value_parser = address
@@ -62,6 +63,9 @@ pub struct ServerArgs {
 
 /// Requires HOST:PORT. A bare host would fail later with a less helpful message.
 fn address(text: &str) -> Result<String, String> {
+    if text.contains('@') {
+        return Err(format!("give only HOST:PORT. {LOGIN_HINT}"));
+    }
     let is_valid = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok();
     match text.split(',').all(|one| one.trim().rsplit_once(':').is_some_and(is_valid)) {
         true => Ok(text.into()),

@@ -19,24 +19,29 @@ const HEADING: &str = "TLS and login";
 pub struct SecurityArgs {
     /// Use TLS, and trust the system's CA certificates.
     #[arg(long, env = "RINGLOG_TLS", value_parser = BoolishValueParser::new())]
-    #[arg(help_heading = HEADING)]
+    #[arg(hide_env_values = true, help_heading = HEADING)]
     pub tls: bool,
     /// Use TLS, and trust only the CA certificates in this PEM file.
-    #[arg(long, env = "RINGLOG_TLS_CA", value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, env = "RINGLOG_TLS_CA", hide_env_values = true)]
+    #[arg(value_name = "FILE", help_heading = HEADING)]
     pub tls_ca: Option<PathBuf>,
     /// Use TLS, and present the certificate chain in this PEM file.
-    #[arg(long, env = "RINGLOG_CLIENT_CERT", value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, env = "RINGLOG_CLIENT_CERT", hide_env_values = true)]
+    #[arg(value_name = "FILE", help_heading = HEADING)]
     #[arg(requires = "client_key")]
     pub client_cert: Option<PathBuf>,
     /// The private key of --client-cert, as a PEM file.
-    #[arg(long, env = "RINGLOG_CLIENT_KEY", value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, env = "RINGLOG_CLIENT_KEY", hide_env_values = true)]
+    #[arg(value_name = "FILE", help_heading = HEADING)]
     #[arg(requires = "client_cert")]
     pub client_key: Option<PathBuf>,
     /// Log in as this user, with the password in RINGLOG_PASSWORD or --password-file.
-    #[arg(long, env = "RINGLOG_USER", value_name = "NAME", help_heading = HEADING)]
+    #[arg(long, env = "RINGLOG_USER", hide_env_values = true)]
+    #[arg(value_name = "NAME", value_parser = user_name, help_heading = HEADING)]
     pub user: Option<String>,
     /// Read the password from the first line of this file.
-    #[arg(long, env = "RINGLOG_PASSWORD_FILE", value_name = "FILE", help_heading = HEADING)]
+    #[arg(long, env = "RINGLOG_PASSWORD_FILE", hide_env_values = true)]
+    #[arg(value_name = "FILE", help_heading = HEADING)]
     #[arg(requires = "user")]
     pub password_file: Option<PathBuf>,
 }
@@ -87,5 +92,12 @@ impl SecurityArgs {
 }
 
 fn read(flag: &str, path: &Path) -> Result<Vec<u8>, Failure> {
-    files::read(path).map_err(|error| Failure(format!("{flag} {path:?}: {error}")))
+    files::read(path).map_err(|error| Failure(format!("{flag} {}: {error}", files::shown(path))))
+}
+
+fn user_name(text: &str) -> Result<String, String> {
+    if text.contains(':') {
+        return Err(format!("give only the name, and the password in {PASSWORD_VARIABLE}"));
+    }
+    Ok(text.to_owned())
 }

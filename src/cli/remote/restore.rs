@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::with_store;
-use crate::cli::args::warn_of_list;
+use crate::cli::args::refuse_list;
 use crate::cli::output::render::{bytes, escaped, lines, table};
 use crate::cli::output::{eprint_line, print_line};
 use crate::cli::{Failure, interrupt};
@@ -48,7 +48,7 @@ pub fn run(args: &RemoteRestoreArgs) -> Result<(), Failure> {
     interrupt::abort_with(|| "the restore is unfinished: run it again".into());
     let RemoteRestoreArgs { data_dir: data_dirs, force, accept_damage, .. } = args;
     let options = RestoreOptions { data_dirs, force: *force, accept_damage: *accept_damage };
-    data_dirs.iter().for_each(|dir| warn_of_list(dir));
+    data_dirs.iter().try_for_each(|dir| refuse_list(dir))?;
     let (data_dir, location) = (&data_dirs[0], args.store.location()?);
     let inputs = data_dirs[1..].iter().map(PathBuf::as_path).chain(location.credentials.file());
     switch_to_owner(data_dir, &Vec::from_iter(inputs))?;

@@ -1,6 +1,6 @@
 //! `ringlog-access.toml` in the first data directory: ACLs and SCRAM verifiers, never passwords.
 //!
-//! It is written with `std::fs`, because the I/O engines create only world-readable files.
+//! It is written with `std::fs`, because the I/O engines leave a file's mode to the umask.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
@@ -102,12 +102,13 @@ pub(in crate::server) fn closed_file() -> String {
     render(&AccessData::default(), true)
 }
 
-/// Replaces the file in the first of `dirs` atomically and durably, and then its copies.
+/// Replaces the file in the first of `dirs` atomically and durably, and then its copies. Returns
+/// the other directories whose copy could not be written.
 pub(super) fn save(
     dirs: &[PathBuf],
     data: &AccessData,
     turns_logins_on: bool,
-) -> Result<(), ControlError> {
+) -> Result<Vec<PathBuf>, ControlError> {
     let dir = &dirs[0];
     let (path, text) = (dir.join(ACCESS_FILE_NAME), render(data, turns_logins_on));
     if text.len() > FILE_BYTES_MAX {
@@ -126,8 +127,8 @@ pub(super) fn save(
         SyscallIo::new(SyscallOptions::inline()).map_err(|error| path_error(&path, error))?;
     let dirs = Vec::from_iter(dirs.iter().map(PathBuf::as_path));
     let fs = &mut BlockingFs::with_retries(&mut io, Pool::new(1 << 20));
-    copies::write_all(fs, &dirs, ACCESS_FILE_NAME, text.as_bytes());
-    Ok(())
+    let written = copies::write_all(fs, &dirs, ACCESS_FILE_NAME, text.as_bytes());
+    Ok(dirs[1..].iter().filter(|dir| !written.contains(dir)).map(PathBuf::from).collect())
 }
 
 pub(in crate::server) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {

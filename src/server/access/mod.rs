@@ -3,12 +3,16 @@
 //! `file` is `ringlog-access.toml`, and `login` decides whether a start uses it. `acls` and `users`
 //! apply Kafka's requests to a copy of its contents.
 //!
-//! A change is durable before any thread sees it, and all shards have it in their
-//! mailboxes before its response. The shards have already checked the caller's rights.
+//! A change is durable before any thread sees it, and all shards have it in their mailboxes before
+//! its response. It is confirmed only when nothing can undo it: `drives` finds the copies of the
+//! file, and `unconfirmed` waits for the bucket. The shards have already checked the caller's
+//! rights.
 
 mod acls;
+mod drives;
 mod file;
 mod login;
+mod unconfirmed;
 mod users;
 
 use std::path::{Path, PathBuf};
@@ -19,14 +23,15 @@ use ringlog_kafka::{Code, Request, Response};
 use super::config::security::SecurityConfig;
 use super::dirs::DataDirs;
 use super::error::{ControlError, path_error};
-use crate::access::{AccessData, AccessRules, AclBinding, Principal, SharedRules};
-use crate::format::identity::{MetaProperties, render_uuid};
-use crate::log::datadir::META;
+use crate::access::{AccessData, AccessRules, AclBinding, Permission, Principal, SharedRules};
 use crate::messages::login::LoginMode;
+use crate::messages::upload::CutSignal;
 use crate::messages::{Call, ShardBox, ToShard};
-use crate::server::topic_file::{self, Directory, TopicFile, absolute};
 use crate::shard::guard::access::access_failure;
+use drives::Drives;
+use unconfirmed::UnconfirmedChanges;
 
+pub(crate) use drives::{is_being_filled, is_later_dir};
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
 pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, closed_file, write_private};
 pub(super) use login::{choose_login, rules_for_standby};
@@ -34,8 +39,7 @@ pub(super) use login::{choose_login, rules_for_standby};
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
 pub(crate) struct AccessStore {
-    /// The directory of the file, and then the others that get a copy.
-    dirs: Vec<PathBuf>,
+    drives: Drives,
     rules: Arc<AccessRules>,
     /// Whether the file turns logins on, as a new one does. `None` without a file.
     turns_logins_on: Option<bool>,
@@ -48,55 +52,75 @@ impl AccessStore {
         let (data, turns_logins_on) = stored.map(|it| (it.data, it.turns_logins_on)).unzip();
         Ok(AccessStore {
             turns_logins_on,
-            dirs: [dir.to_path_buf()].into_iter().chain(dirs_with_copies(dir)).collect(),
+            drives: Drives::find(dir),
             rules: Arc::new(AccessRules::new(data.unwrap_or_default(), 1)),
         })
     }
 
     /// Serves a request for which `is_about_access` holds.
     pub(crate) fn serve(&mut self, request: &Request) -> Response {
-        let data = self.rules.data();
-        let served = match request {
-            Request::DescribeAcls(request) => Ok(acls::describe(&data.acls, request).into()),
-            Request::DescribeUserScramCredentials(request) => {
-                Ok(users::describe(data, request).into())
+        let before = self.rules.data();
+        match request {
+            Request::DescribeAcls(it) => return acls::describe(&before.acls, it).into(),
+            Request::DescribeUserScramCredentials(it) => return users::describe(before, it).into(),
+            _ => {}
+        }
+        let mut data = before.clone();
+        let (response, is_restricting): (Response, bool) = match request {
+            Request::CreateAcls(it) => {
+                let denies =
+                    it.creations.iter().any(|it| it.permission_type == Permission::Deny as i8);
+                (acls::create(&mut data.acls, it).into(), denies)
             }
-            Request::CreateAcls(request) => self.change(|it| acls::create(&mut it.acls, request)),
-            Request::DeleteAcls(request) => self.change(|it| acls::delete(&mut it.acls, request)),
-            Request::AlterUserScramCredentials(request) => {
-                self.change(|it| users::alter(it, request))
+            Request::DeleteAcls(it) => (acls::delete(&mut data.acls, it).into(), true),
+            Request::AlterUserScramCredentials(it) => {
+                let replaces = it.upsertions.iter().any(|it| before.users.contains_key(&it.name));
+                (users::alter(&mut data, it).into(), replaces || !it.deletions.is_empty())
             }
             _ => unreachable!("the request is not about access"),
         };
-        served.unwrap_or_else(|error| {
-            tracing::error!("the users and ACLs are unchanged: {error}");
-            access_failure(request, Code::KAFKA_STORAGE_ERROR, error.to_string())
-        })
+        // The first file closes the server. A lost grant only has to be repeated, so a failed drive
+        // does not stand in its way.
+        let is_restricting = is_restricting || self.turns_logins_on.is_none();
+        match self.replace(data).map(|missed| missed.into_iter().find(|_| is_restricting)) {
+            Ok(None) => response,
+            Ok(Some(missed)) => {
+                let why = format!(
+                    "the change is in force, but the data directory {} has missed it, and would \
+                     undo it if the first one were lost. Start the server with both, or give that \
+                     one up with `ringlog dirs remove`",
+                    missed.display()
+                );
+                access_failure(request, Code::REQUEST_TIMED_OUT, why)
+            }
+            Err(error) => {
+                tracing::error!("the users and ACLs are unchanged: {error}");
+                access_failure(request, Code::KAFKA_STORAGE_ERROR, error.to_string())
+            }
+        }
     }
 
-    /// Writes the file even if nothing differs, because a failed write may have replaced it.
-    fn change<R: Into<Response>>(
-        &mut self,
-        edit: impl FnOnce(&mut AccessData) -> R,
-    ) -> Result<Response, ControlError> {
-        let mut data = self.rules.data().clone();
-        let response = edit(&mut data);
+    /// Returns the data directories that lack the new contents. It writes the file even if nothing
+    /// differs, because a failed write may have replaced it.
+    fn replace(&mut self, data: AccessData) -> Result<Vec<PathBuf>, ControlError> {
         let is_changed = data != *self.rules.data();
         // An empty file would lock everybody out of a server without logins.
-        if is_changed || self.turns_logins_on.is_some() {
-            file::save(&self.dirs, &data, *self.turns_logins_on.get_or_insert(true))?;
+        if !is_changed && self.turns_logins_on.is_none() {
+            return Ok(Vec::new());
         }
+        let turns_logins_on = *self.turns_logins_on.get_or_insert(true);
+        let failed = file::save(&self.drives.present, &data, turns_logins_on)?;
         if is_changed {
             self.rules = Arc::new(AccessRules::new(data, self.rules.generation() + 1));
         }
-        Ok(response.into())
+        Ok([failed, self.drives.absent.clone()].concat())
     }
 
     /// Lets later starts without `--login` require logins, as this one does.
     fn remember_logins(&mut self, has_client_ca: bool) {
         if self.turns_logins_on.map_or(has_client_ca, |is_on| !is_on) {
             self.turns_logins_on = Some(true);
-            if let Err(error) = file::save(&self.dirs, self.rules.data(), true) {
+            if let Err(error) = file::save(&self.drives.present, self.rules.data(), true) {
                 tracing::warn!("{error}; the next start needs --login");
             }
         }
@@ -154,6 +178,7 @@ pub(super) fn open_for_start(
 pub(super) struct AccessService {
     store: Option<AccessStore>,
     shared: SharedRules,
+    unconfirmed: UnconfirmedChanges,
 }
 
 impl AccessService {
@@ -170,11 +195,25 @@ impl AccessService {
             tracing::warn!("{warning}");
         }
         if let Some(store) = &mut store {
-            store.dirs = dirs.online_paths().into_iter().map(PathBuf::from).collect();
+            store.drives =
+                Drives::new(dirs.online_paths().into_iter().map(PathBuf::from).collect());
             store.remember_logins(security.has_client_ca());
             publish(&store.rules, &shared, shards);
         }
-        Ok(AccessService { store, shared })
+        Ok(AccessService { store, shared, unconfirmed: UnconfirmedChanges::default() })
+    }
+
+    /// From now on a change is confirmed only after [`Self::on_copied`].
+    pub(super) fn confirm_by(&mut self, ticks: Arc<CutSignal>) {
+        self.unconfirmed.wait_for(ticks);
+    }
+
+    pub(super) fn on_copied(&mut self, generation: u64, shards: &[ShardBox]) {
+        self.unconfirmed.on_copied(generation, shards);
+    }
+
+    pub(super) fn fail_overdue(&mut self, shards: &[ShardBox]) {
+        self.unconfirmed.fail_overdue(shards);
     }
 
     pub(super) fn handle(&mut self, call: &Call, user: Option<&Principal>, shards: &[ShardBox]) {
@@ -194,33 +233,18 @@ impl AccessService {
                 "{api:?} from {peer} by {user}: there are now {users} users and {acls} ACLs"
             );
             publish(&store.rules, &self.shared, shards);
-            return call.caller.respond_when_applied(shards, &response);
         }
-        call.caller.respond(shards, &response);
+        match call.request {
+            Request::DescribeAcls(_) | Request::DescribeUserScramCredentials(_) => {
+                call.caller.respond(shards, &response);
+            }
+            // One that changes nothing may repeat a change that the bucket still lacks.
+            _ => self.unconfirmed.respond(call, response, store.rules.generation(), shards),
+        }
     }
 }
 
 fn publish(rules: &Arc<AccessRules>, shared: &SharedRules, shards: &[ShardBox]) {
     shared.publish(Arc::clone(rules));
     shards.iter().for_each(|shard| shard.send(ToShard::Access(Arc::clone(rules))));
-}
-
-/// The server's other data directories that are mounted, as far as the topic file in `first` tells.
-fn dirs_with_copies(first: &Path) -> Vec<PathBuf> {
-    let text = std::fs::read(first.join(topic_file::FILE_NAME)).unwrap_or_default();
-    let listed = TopicFile::parse(&text).map(|file| file.directories).unwrap_or_default();
-    let id_in = |dir: &Path| {
-        let meta = MetaProperties::parse(&std::fs::read(dir.join(META)).ok()?).ok()?;
-        meta.directory_id.map(render_uuid)
-    };
-    // A backup of the first directory lists the paths of the live server.
-    let own = id_in(first);
-    let is_in_place =
-        |dir: &Directory| dir.path == absolute(first) && Some(&dir.id) == own.as_ref();
-    if !listed.iter().any(is_in_place) {
-        return Vec::new();
-    }
-    let is_other =
-        |dir: &Directory| !is_in_place(dir) && id_in(&dir.path).as_ref() == Some(&dir.id);
-    listed.into_iter().filter(is_other).map(|dir| dir.path).collect()
 }

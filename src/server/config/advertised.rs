@@ -4,6 +4,7 @@
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 
 use super::{ConfigError, ConfigResult, DEFAULT_LISTEN, ServerConfig};
+use crate::text::quoted;
 
 /// The longest DNS name.
 const HOST_BYTES_MAX: usize = 255;
@@ -77,13 +78,14 @@ pub(super) fn checked(
 
 /// Parses the value of `--listen`.
 pub(super) fn listen_address(text: &str) -> Result<SocketAddr, String> {
-    resolve_listener(text, DEFAULT_LISTEN).map_err(|why| format!("{text:?} is no address: {why}"))
+    resolve_listener(text, DEFAULT_LISTEN)
+        .map_err(|why| format!("{} is no address: {why}", quoted(text)))
 }
 
 /// Resolves `HOST:PORT`. IPv4 is preferred, because all clients can reach it.
 pub(super) fn resolve_listener(text: &str, example: &str) -> Result<SocketAddr, String> {
     let how = format!("write HOST:PORT, for example {example}");
-    if text.contains('/') || text.starts_with(':') && !text.starts_with("::") {
+    if text.contains(['/', '@']) || text.starts_with(':') && !text.starts_with("::") {
         return Err(how);
     }
     let found = text.to_socket_addrs().map_err(|error| format!("{error}; {how}"))?;

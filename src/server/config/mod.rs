@@ -35,6 +35,7 @@ use crate::clock::ExpiryClock;
 use crate::log::LogConfig;
 use crate::policy::flush::FlushPolicy;
 use crate::policy::tiering::TieringConfig;
+use crate::text::{may_have_secret, quoted};
 use cpu_layout::{CpuLayout, SHARDS_MAX};
 use remote::RemoteConfig;
 use security::SecurityConfig;
@@ -160,10 +161,13 @@ pub enum ConfigError {
     DataDirTwice { dir: PathBuf },
     #[error("--cores {given:?}: {why}; choose from {allowed:?}, written like 0,2,4-7")]
     Cores { given: String, why: String, allowed: Vec<usize> },
-    #[error("--metrics {0:?}: write HOST:PORT, for example 127.0.0.1:9440")]
+    #[error("--metrics {}: write HOST:PORT, for example 127.0.0.1:9440", quoted(.0))]
     Metrics(String),
-    #[error("--{name} {given:?}: {why}")]
+    #[error("--{name} {}: {why}", quoted(.given))]
     Address { name: &'static str, given: String, why: String },
+    /// Any value of this setting may be a secret, so the message has none.
+    #[error("--{name}: {why}")]
+    Secret { name: &'static str, why: String },
     #[error("--topic-default: {0}")]
     TopicDefault(String),
     /// The reason why `--login auto` is no choice here, and the ways on.
@@ -249,7 +253,9 @@ fn resolve_metrics(given: Option<String>) -> ConfigResult<Option<String>> {
             .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
     };
     match given.filter(|text| !text.is_empty()) {
-        Some(text) if !is_address(&text) => Err(ConfigError::Metrics(text)),
+        Some(text) if !is_address(&text) || may_have_secret(&text) => {
+            Err(ConfigError::Metrics(text))
+        }
         given => Ok(given),
     }
 }
@@ -413,7 +419,7 @@ impl ServerConfig {
             allow_unlocked: flags.allow_unlocked.unwrap_or(false),
             clock: ExpiryClock::default(),
         };
-        advertised::check_own_ports(&config).map(|()| config)
+        advertised::check_own_ports(&config).and_then(|()| config.check_paths()).map(|()| config)
     }
 
     /// The settings of tiered storage, if `--remote` is set.

@@ -1,4 +1,4 @@
-//! Finds paths that were written for a shell and have not passed through one.
+//! Refuses paths that were written for a shell and have not passed through one.
 //!
 //! They are not expanded: `~` is another directory under `sudo` or systemd, and a server that has
 //! stored its data below a directory of that name must still find it there.
@@ -18,16 +18,13 @@ pub(crate) fn check_expanded(path: &Path) -> Result<(), String> {
         let begins_name = |c: char| c.is_ascii_alphabetic() || "_{".contains(c);
         let is_variable = part.strip_prefix('$').is_some_and(|name| name.starts_with(begins_name));
         if (is_home || is_variable) && prefix.symlink_metadata().is_err() {
-            return Err(format!("no shell has expanded {part:?} here: write the full path"));
+            return Err(format!(
+                "no shell has expanded its {} here: write the full path",
+                if is_home { "~" } else { "variable" }
+            ));
         }
     }
     Ok(())
-}
-
-/// Returns a warning if the value of `argument` is unexpanded. It is no error, because the literal
-/// path works.
-pub(crate) fn path_warning(argument: &str, path: &Path) -> Option<String> {
-    check_expanded(path).err().map(|why| format!("{argument} {path:?} is taken literally; {why}"))
 }
 
 impl ServerConfig {
@@ -43,16 +40,16 @@ impl ServerConfig {
         files.into_iter().filter_map(|(flag, path)| Some((flag, path?))).collect()
     }
 
-    /// Returns a warning for each unexpanded path in the settings.
-    pub(crate) fn path_warnings(&self) -> Vec<String> {
-        let dirs = self.data_dirs.iter().map(|dir| ("data-dir", &**dir));
-        let paths = dirs.chain(self.input_files());
-        paths.filter_map(|(flag, path)| path_warning(&format!("--{flag}"), path)).collect()
+    pub(super) fn check_paths(&self) -> ConfigResult<()> {
+        self.data_dirs.iter().try_for_each(|dir| {
+            let given = dir.display().to_string();
+            check_expanded(dir).map_err(|why| ConfigError::Address { name: "data-dir", given, why })
+        })?;
+        self.input_files().into_iter().try_for_each(|(name, path)| check_input_file(name, path))
     }
 }
 
-/// Refuses the unexpanded path of a file that the command is about to read.
-pub(super) fn check_setting(name: &'static str, path: &Path) -> ConfigResult<()> {
-    let wrong = |why| ConfigError::Address { name, given: path.display().to_string(), why };
-    check_expanded(path).map_err(wrong)
+/// Refuses the unexpanded path of a file with keys.
+pub(super) fn check_input_file(name: &'static str, path: &Path) -> ConfigResult<()> {
+    check_expanded(path).map_err(|why| ConfigError::Secret { name, why })
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 
-use super::paths::check_setting;
+use super::paths::check_input_file;
 use super::units::{ByteSize, TimeSpan};
 use super::{ConfigError, DAY, Flags, GIB, MIB, as_duration, as_size, size_within, within};
 
@@ -78,7 +78,7 @@ impl StoreArgs {
         }
         let location = self.resolve().map_err(|error| error.to_string())?;
         if let Some(path) = location.credentials.file() {
-            check_setting("remote-credentials", path).map_err(|error| error.to_string())?;
+            check_input_file("remote-credentials", path).map_err(|error| error.to_string())?;
         }
         Ok(location)
     }
@@ -192,10 +192,18 @@ fn parsed<T>(
     parse: fn(&str) -> Result<T, &'static str>,
 ) -> Result<Option<T>, ConfigError> {
     let Some(given) = given.filter(|text| !text.is_empty()) else { return Ok(None) };
-    let wrong = |why: &str| ConfigError::Address { name, given: given.into(), why: why.into() };
+    let wrong = |why: &str| {
+        let is_for_keys = given.contains('@') || name == "remote-credentials";
+        ConfigError::Secret {
+            name,
+            why: format!("{why}{}", if is_for_keys { KEYS_HINT } else { "" }),
+        }
+    };
     parse(given).map(Some).map_err(wrong)
 }
 
+const KEYS_HINT: &str = ". The keys belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or in \
+                         the file of --remote-credentials file:PATH";
 const URL_HINT: &str = "write s3://BUCKET/PREFIX, with letters, digits, '.', '_', '-' and '/'";
 /// S3 allows keys of 1024 bytes, and ours add up to 350 to the prefix.
 const URL_LEN_MAX: usize = 512;

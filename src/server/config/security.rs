@@ -75,24 +75,24 @@ impl SecurityConfig {
     pub(super) fn resolve(flags: &Flags, kafka: &[SocketAddr]) -> ConfigResult<SecurityConfig> {
         let path = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let wrong = |name, given, why: &str| ConfigError::Address { name, given, why: why.into() };
+        let secret = |name, why: &str| ConfigError::Secret { name, why: why.into() };
         let tls = match (path(&flags.tls_cert), path(&flags.tls_key), path(&flags.tls_client_ca)) {
-            // The error must not repeat the value.
             (cert, key, _) if cert.iter().chain(&key).any(|text| text.contains("-----BEGIN")) => {
                 let name = if key.is_some_and(|key| key.contains("-----")) {
                     "tls-key"
                 } else {
                     "tls-cert"
                 };
-                return Err(wrong(name, "-----BEGIN ...".into(), "name a file, not its contents"));
+                return Err(secret(name, "name a file, not its contents"));
             }
             (Some(cert), Some(key), client_ca) => {
                 let client_ca = client_ca.map(PathBuf::from);
                 Some(TlsFiles { cert: cert.into(), key: key.into(), client_ca })
             }
-            (Some(cert), None, _) => return Err(wrong("tls-cert", cert, "add --tls-key")),
-            (None, Some(key), _) => return Err(wrong("tls-key", key, "add --tls-cert")),
-            (None, None, Some(ca)) => {
-                return Err(wrong("tls-client-ca", ca, "add --tls-cert and --tls-key"));
+            (Some(_), None, _) => return Err(secret("tls-cert", "add --tls-key")),
+            (None, Some(_), _) => return Err(secret("tls-key", "add --tls-cert")),
+            (None, None, Some(_)) => {
+                return Err(secret("tls-client-ca", "add --tls-cert and --tls-key"));
             }
             (None, None, None) => None,
         };

@@ -14,6 +14,7 @@ mod tests;
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::access::AccessService;
@@ -33,7 +34,7 @@ use crate::access::SharedRules;
 use crate::io::Io;
 use crate::io::sim::World;
 use crate::messages::internal::InternalError;
-use crate::messages::upload::Inventory;
+use crate::messages::upload::{CutSignal, Inventory};
 use crate::messages::{
     Closed, MAILBOX_MESSAGES_MAX, Recovered, ShardBox, ToControl, ToDispatcher, ToShard,
 };
@@ -149,6 +150,15 @@ impl<I: Io> Control<I> {
         Ok(())
     }
 
+    /// Lets changes of users and ACLs wait for the upload thread's ticks.
+    pub(super) fn confirm_access_by(&mut self, ticks: Arc<CutSignal>) {
+        self.access.confirm_by(ticks);
+    }
+
+    pub(super) fn fail_overdue_access_changes(&mut self) {
+        self.access.fail_overdue(&self.cx.shards);
+    }
+
     pub(super) fn set_remote_monitor(&mut self, monitor: Option<RemoteMonitor>) {
         self.dispatcher().set_remote_monitor(monitor);
     }
@@ -255,6 +265,7 @@ impl<I: Io> Control<I> {
             ToControl::Dropped(handle) => topics.on_closed(cx, handle),
             ToControl::SaveStart { shard, handle } => self.log_start_requests.push((shard, handle)),
             ToControl::Poisoned(handle) => self.test_dir_of(handle),
+            ToControl::AccessCopied(generation) => self.access.on_copied(generation, &cx.shards),
             ToControl::LacksSpace => self.on_disk_full(),
             // The send fails only if the cleaner has stopped waiting.
             ToControl::CompactionAsked(to) => drop(to.try_send(topics.compacted_logs(&cx.dirs))),

@@ -12,6 +12,7 @@ mod journal_replay;
 mod loaded_dir;
 mod moves;
 mod open_dirs;
+pub(super) mod privacy;
 pub(crate) mod relocation;
 mod removal;
 pub(crate) mod repair;

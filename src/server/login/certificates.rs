@@ -103,7 +103,7 @@ struct PemFiles {
 }
 
 fn fault(flag: &str, path: &Path, why: impl std::fmt::Display) -> String {
-    format!("--{flag} {path:?}: {why}")
+    format!("--{flag} {}: {why}", ringlog_client::internals::files::shown(path))
 }
 
 impl PemFiles {

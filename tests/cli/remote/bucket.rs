@@ -157,7 +157,7 @@ fn a_check_of_the_settings_reads_the_credentials_and_sends_no_request() {
     let mut command = serve_command(&site);
     assert!(command.arg("--check").output().unwrap().status.success());
     command.arg("--remote-credentials").arg(format!("file:{}", site.path("nofile").display()));
-    assert!(refusal(command).contains("nofile does not exist"));
+    assert!(refusal(command).contains("nofile\" does not exist"));
     assert!(site.s3.log().is_empty());
 }
 

@@ -6,7 +6,6 @@ use ringlog_wire::protocol::topics::ConfigSource;
 use serde_json::Value;
 
 use super::acks::{REMOTE_ACKS, append};
-use super::history::wait_for_state;
 use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, get, promote, serving};
@@ -116,20 +115,6 @@ fn a_hand_over_pins_only_the_settings_whose_defaults_differ() {
         wanted.extend(pinned.map(str::to_owned));
         assert_eq!(own_settings(&serving(standby)), wanted);
     }
-}
-
-#[test]
-fn an_offline_change_of_users_works_and_warns_unless_the_standby_is_stopped() {
-    let site = Site::new();
-    let mut owner = first_owner(&site, ANY_PORT, &[]);
-    wait_for_state(&owner, "ok");
-    assert!(owner.stop().success());
-    let dir = format!("--data-dir={}", site.path("a").display());
-    let (code, _, notes) = crate::run(&["user", "add", "alice", &dir]);
-    assert!(code == 0 && notes.contains("Stop the standby first"), "{notes}");
-    assert!(crate::run(&["user", "list", &dir]).1.contains("alice"));
-    let (code, _, notes) = crate::run(&["user", "add", "bob", &dir, "--standby-stopped"]);
-    assert!(code == 0 && !notes.contains("standby"), "{notes}");
 }
 
 #[test]

@@ -169,7 +169,7 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 fn in_file(path: &Path, why: impl std::fmt::Display) -> io::Error {
-    io::Error::other(format!("{}: {why}", path.display()))
+    io::Error::other(format!("{}: {why}", files::shown(path)))
 }
 
 /// Writes a self-signed ECDSA P-256 certificate for loopback and its key. Returns the certificate.

@@ -1,4 +1,5 @@
-//! Switches from root to the user of a data directory, before anything is written there.
+//! Decides whose new files are. It closes them to others, and switches from root to the user of a
+//! data directory before anything is written there.
 //!
 //! The service could not open files that root has created. A later `chown` would miss some after a
 //! crash, and until then root would follow any symbolic link that the user has put there. After the
@@ -29,6 +30,18 @@ const CAP_IPC_LOCK: u32 = 1 << 14;
 struct Account {
     uid: u32,
     gid: u32,
+}
+
+/// Closes all files that this process creates to other users. A umask that already does so is
+/// somebody's choice, such as 027 for a group that makes backups, and stays.
+pub fn keep_new_files_private() {
+    // SAFETY: `umask` takes no pointer and cannot fail.
+    unsafe {
+        let given = libc::umask(0o077);
+        if given & 0o007 == 0o007 {
+            libc::umask(given);
+        }
+    }
 }
 
 /// If this thread is root's and `dir` is another user's, continues as that user. A directory that

@@ -85,7 +85,7 @@ fn with_role(mut builder: AmazonS3Builder) -> AmazonS3Builder {
 
 /// Reads lines of `NAME=VALUE`: an environment file, or an AWS credentials file with one profile.
 fn keys_from_file(path: &Path) -> Result<AwsCredential, String> {
-    let place = path.display().to_string();
+    let place = format!("the file {}", ringlog_client::internals::files::shown(path));
     let bytes = read_small(path).map_err(|error| format!("cannot read {place}: {error}"))?;
     let bytes = bytes.ok_or_else(|| format!("{place} does not exist"))?;
     let text = ringlog_client::internals::files::text(&bytes)

@@ -1,6 +1,6 @@
 //! The upload thread's requests to the control thread and the shards.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::pin::pin;
 use std::rc::Rc;
@@ -17,7 +17,7 @@ use crate::messages::upload::{
     ClosedLog, CopiedOffsets, CutSignal, Inventory, LogCut, LogOrder, LogView, UnwrittenRange,
     UploadOrder, WrittenTick,
 };
-use crate::messages::{ShardBox, ToDispatcher, ToShard};
+use crate::messages::{ShardBox, ToControl, ToDispatcher, ToShard};
 use crate::metadata::catalogue::PartitionEntry;
 use crate::types::{Handle, Micros, ShardId};
 
@@ -49,6 +49,10 @@ impl UploadMailboxes {
         UploadMailboxes { control, shards, closed, signal }
     }
 
+    pub fn signal(&self) -> Arc<CutSignal> {
+        Arc::clone(&self.signal)
+    }
+
     pub fn fence(&self) {
         self.shards.iter().for_each(|shard| send(shard, UploadOrder::Fence));
     }
@@ -64,6 +68,8 @@ pub(super) struct UploadLink {
     closed: RefCell<Option<Views>>,
     closed_cuts: RefCell<HashMap<Handle, LogCut>>,
     closing: Notify,
+    /// The generation of the users and ACLs that the control thread knows to be copied.
+    told_access: Cell<u64>,
 }
 
 impl UploadLink {
@@ -73,6 +79,7 @@ impl UploadLink {
             closed: RefCell::default(),
             closed_cuts: RefCell::default(),
             closing: Notify::new(),
+            told_access: Cell::new(0),
         }
     }
 
@@ -114,6 +121,15 @@ impl UploadLink {
         let (to, answer) = oneshot::channel();
         self.mailboxes.control.try_send(ToDispatcher::Inventory { known, to }).ok()?;
         self.while_open(answer).await?.ok()
+    }
+
+    /// Call this after every tick, because the control thread's mailbox may be full.
+    pub fn tell_access_copied(&self, generation: u64) {
+        if generation > self.told_access.get()
+            && self.control().try_send(ToControl::AccessCopied(generation).into()).is_ok()
+        {
+            self.told_access.set(generation);
+        }
     }
 
     pub fn order(&self, log: &PartitionEntry, order: LogOrder) {

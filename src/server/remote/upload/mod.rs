@@ -50,7 +50,7 @@ use super::standby::fenced::dirs_to_salvage;
 use super::status::{RemoteMonitor, RemoteState};
 use super::store::Store;
 use crate::messages::lease::{Attendance, LeaseGate};
-use crate::messages::upload::Inventory;
+use crate::messages::upload::{CutSignal, Inventory};
 use crate::messages::{ShardBox, ToDispatcher};
 use crate::server::config::remote::RemoteConfig;
 use crate::shard::DriveSetup;
@@ -86,6 +86,7 @@ pub(in crate::server) struct UploadParams<'a> {
 pub(in crate::server) struct Uploader {
     stop: Option<oneshot::Sender<Inventory>>,
     thread: Option<JoinHandle<Result<(), String>>>,
+    ticks: Arc<CutSignal>,
     /// The lease is renewed until the last tick is written.
     _lease: Option<LeaseThread>,
 }
@@ -101,6 +102,7 @@ impl Uploader {
         params.monitor.set_salvage_dirs(dirs_to_salvage(params.dirs));
         let first_dir = params.first_dir;
         let (mut work, stop) = UploadThread::new(params, store)?;
+        let ticks = work.mailboxes.signal();
         let failed = |error| format!("starting the upload thread: {error}");
         let lease = work.take_lease_holder().zip(lease_store);
         let lease = lease.map(|(holder, store)| LeaseThread::start(holder, store, first_dir));
@@ -114,7 +116,12 @@ impl Uploader {
         };
         let thread =
             std::thread::Builder::new().name("upload".into()).spawn(body).map_err(failed)?;
-        Ok(Uploader { stop: Some(stop), thread: Some(thread), _lease })
+        Ok(Uploader { stop: Some(stop), thread: Some(thread), ticks, _lease })
+    }
+
+    /// The signal by which other threads ask for a tick.
+    pub fn ticks(&self) -> Arc<CutSignal> {
+        Arc::clone(&self.ticks)
     }
 
     /// Copies the rest of the logs, which the shards have closed, and stops the thread.

@@ -115,7 +115,7 @@ fn a_password_is_the_same_however_its_file_was_saved() {
 fn check_and_verify_refuse_the_files_that_stop_a_start() {
     let (Chain { leaf, key, .. }, site) = (chain(), Site::new(&["acl grant alice read --all"]));
     let check = format!("serve --check --login required --data-dir d {TLS}");
-    assert_says(&site.refused(&check), "--tls-cert \"chain\": No such file");
+    assert_says(&site.refused(&check), "secret): No such file");
     site.write("chain", leaf);
     site.write("key", chain().key);
     assert_says(&site.refused(&check), "not the key of the first certificate");

@@ -1,5 +1,6 @@
 //! What an operator sees of a secured server: the output of the commands, and the server's log.
 
+mod copies;
 mod defaults;
 mod denials;
 mod files;

@@ -144,6 +144,7 @@ impl JournalWriter<'_> {
         }
         cx.state.borrow_mut().on_journaled(revision);
         self.access_generation = Some(revision.access);
+        cx.link.tell_access_copied(revision.access);
         for Draft { partition, change, .. } in &drafts {
             if change.status == CutStatus::Dropped {
                 partition.progress.borrow_mut().on_tail_dropped();
