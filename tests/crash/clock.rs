@@ -4,10 +4,13 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use ringlog::internals::simulation::{SimulatedBucket, SimulatedStandby};
+use ringlog::server::config::{Flags, IoFlag, PreallocFlag};
 use ringlog_engine::clock::GRACE_MS;
 use ringlog_engine::format::batch::{Codec, scan};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::World;
+use ringlog_engine::shard::JournalConfig;
 use ringlog_kafka::RecordsRange;
 use ringlog_kafka::messages::*;
 use ringlog_wire::types::Micros;
@@ -15,7 +18,7 @@ use tracing::Level;
 
 use crate::support::kafka::frame;
 use crate::support::log_capture::{capture, with};
-use crate::support::simulated::{DATA_DIR, Options, Server, files};
+use crate::support::simulated::{DATA_DIR, Options, Server, files, on_ext4, tiny_journal};
 use crate::transactions::client::{Client, Network, Role, Tasks};
 use crate::transactions::consumer::log_start;
 use crate::transactions::history::History;
@@ -50,14 +53,22 @@ pub async fn append(client: &mut Client, (name, index): (&str, i32), batch: &[u8
 struct Site {
     network: Rc<Network>,
     tasks: Tasks,
+    options: Options,
     server: Option<Server>,
 }
 
 impl Site {
     fn new(error_ms: i64) -> Site {
+        Site::with(error_ms, |_| {})
+    }
+
+    fn with(error_ms: i64, change: impl FnOnce(&mut Options)) -> Site {
         let network = Network::new(1, History::default());
         set_clock_error(&network.world, error_ms);
-        let mut site = Site { network, tasks: Tasks::default(), server: None };
+        let (tasks, checkpoint_interval) = (Tasks::default(), Some(Micros::from_ms(100)));
+        let mut options = Options { checkpoint_interval, ..tasks.options(&network) };
+        change(&mut options);
+        let mut site = Site { network, tasks, options, server: None };
         site.restart(|_| {});
         site
     }
@@ -71,9 +82,7 @@ impl Site {
         self.world().power_cut();
         self.tasks.poll_without_server(&self.network);
         meanwhile(self.world());
-        let checkpoint_interval = Some(Micros::from_ms(100));
-        let options = Options { checkpoint_interval, ..self.tasks.options(&self.network) };
-        self.server = Some(Server::start(self.world(), &options).unwrap());
+        self.server = Some(Server::start(self.world(), &self.options).unwrap());
     }
 
     fn call<T: 'static>(&mut self, work: impl AsyncFnOnce(&mut Client) -> T + 'static) -> T {
@@ -264,4 +273,51 @@ fn old_records_stay_for_seven_days_from_their_arrival_unless_somebody_has_set_a_
     assert_eq!(left(&mut site), [true, true, false]);
     site.run_for(2 * HOUR_MS);
     assert_eq!(left(&mut site), [false; 3], "neither a pass nor a restart renews the arrival");
+}
+
+#[test]
+fn old_records_that_only_the_journal_has_do_not_get_the_age_of_their_empty_file() {
+    let journal = JournalConfig { checkpoint_interval: Micros::from_ms(60_000), ..tiny_journal(0) };
+    // With direct I/O, the write of the segment is deferred for longer than a retention interval.
+    let (io, prealloc) = (Some(IoFlag::Direct), Some(PreallocFlag::None));
+    let storage = on_ext4(Flags { io, prealloc, ..Flags::default() });
+    let mut site = Site::with(0, |it| (it.journal, it.storage) = (Some(journal), storage));
+    let topics = ["a", "b", "c", "d"];
+    topics.iter().for_each(|topic| site.create(topic, &[]));
+    site.run_for(MONTH_MS);
+    // The first appends make the shards create their journals.
+    for topic in topics {
+        site.send(topic, Some(b"value"), EPOCH_MS, -1);
+        site.run_for(0);
+        assert!(site.has_records(topic));
+    }
+}
+
+#[test]
+fn a_standby_with_a_wrong_clock_takes_over_the_arrival_of_segments_in_the_bucket() {
+    let bucket = SimulatedBucket::default();
+    let mut site = Site::with(0, |options| options.bucket = Some(bucket.clone()));
+    site.create("aged", &[("local.retention.bytes", "1"), ("segment.bytes", "1024")]);
+    (0..2).for_each(|_| site.send("aged", Some(&[0; 700]), EPOCH_MS - MONTH_MS, -1));
+    (0..10).for_each(|_| site.run_for(0));
+    let server = site.server.as_mut().unwrap();
+    assert_eq!(server.on_log("aged", 0, |log| log.local_start().get()), Some(1));
+    site.run_for(3 * 24 * HOUR_MS);
+    let config = Options { standby_after: Some("100ms"), ..site.options.clone() }.config();
+    site.restart(|world| {
+        set_clock_error(world, MONTH_MS);
+        let machine = World::new(2);
+        machine.set_wall_ms(world.wall_ms());
+        machine.make_dir_durably(DATA_DIR);
+        let mut standby = SimulatedStandby::start(&machine, &bucket, &config);
+        let mut steps = (0..60_000).inspect(|_| machine.advance(Micros(1000)));
+        steps.find_map(|_| standby.step()).unwrap().unwrap();
+        drop(standby);
+        machine.kill();
+        machine.swap_disks(world);
+    });
+    site.run_for(3 * 24 * HOUR_MS + 23 * HOUR_MS);
+    assert!(site.has_records("aged"));
+    site.run_for(2 * HOUR_MS);
+    assert!(!site.has_records("aged"));
 }

@@ -19,7 +19,8 @@ use crate::transactions::client::{Client, Role};
 use crate::transactions::consumer::log_start;
 
 const TOPICS: [&str; 2] = ["aged", "daily"];
-const ERRORS_MS: [i64; 5] = [48 * HOUR_MS, MONTH_MS, 120 * MONTH_MS, -MONTH_MS, -120 * MONTH_MS];
+const ERRORS_MS: [i64; 6] =
+    [48 * HOUR_MS, MONTH_MS, 120 * MONTH_MS, -48 * HOUR_MS, -MONTH_MS, -120 * MONTH_MS];
 
 pub async fn create_topics(scene: &Scene, has_bucket: bool) {
     let compact = [("cleanup.policy", Some("compact,delete"))];
