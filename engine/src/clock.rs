@@ -72,7 +72,8 @@ impl ClockHistory {
         self.jumps.push(Jump { ahead_ms, age_ms: 0 });
         if self.jumps.len() > JUMPS_MAX {
             let distance = |at: &usize| self.jumps[*at].age_ms.abs_diff(self.jumps[at + 1].age_ms);
-            let at = (0..JUMPS_MAX).min_by_key(distance).expect("there are several");
+            // A merge renews the older jump, so the oldest is spared: it must end some day.
+            let at = (1..JUMPS_MAX).rev().min_by_key(distance).expect("there are several");
             let older = self.jumps.remove(at);
             self.jumps[at].ahead_ms = self.jumps[at].ahead_ms.saturating_add(older.ahead_ms);
         }
