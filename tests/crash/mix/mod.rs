@@ -555,7 +555,7 @@ impl Simulation {
             actions::act(self, server);
             (0..self.prng.below(24)).try_for_each(|_| server.step())?;
         }
-        if self.scene.is_plain_asynchronous && self.prng.coin() {
+        if self.scene.is_plain_asynchronous && self.prng.below(4) > 0 {
             return remote_acks::end_after_appends(self, server);
         }
         server.stop()

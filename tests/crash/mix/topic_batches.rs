@@ -61,7 +61,7 @@ enum Change {
 /// Starts a change, and sometimes aims a crash at it.
 pub fn start(it: &mut Simulation, _: &mut Server) {
     it.spawn_alone(Role::Operator, change);
-    if it.prng.below(10) == 0 {
+    if it.prng.below(6) == 0 {
         it.spawn(Role::PowerCut, async |scene: Rc<Scene>, mut prng| {
             until(|| scene.topic_batches.is_changing().then_some(())).await;
             scene.plan_cut(prng.below(25 * NAMES));
