@@ -138,6 +138,7 @@ fn check(config: &ServerConfig, settings_file: Option<&Path>) {
     if let Some(Err(error)) = config.remote().map(|it| Store::open(&it.location, Arc::default())) {
         refuse(&error.to_string());
     }
+    preflight::check_bucket(config).unwrap_or_else(|why| refuse(&why));
     let warnings = preflight::check_security(config).unwrap_or_else(|why| refuse(&why));
     let denied = preflight::check_permissions(config, settings_file);
     let few = preflight::check_descriptors(config).unwrap_or_else(|why| refuse(&why));

@@ -12,7 +12,7 @@ use super::config::ServerConfig;
 use super::copies::{self, FileCopy};
 use super::login::Certificates;
 use super::metrics;
-use super::remote::commit::{self, STATE_FILE};
+use super::remote::commit::{self, Committer, STATE_FILE};
 use super::remote::{download, upload};
 use super::tuning::descriptors::{DescriptorBudget, DescriptorDemand};
 use crate::format::name::PartitionDir;
@@ -34,6 +34,14 @@ pub(crate) fn check_security(config: &ServerConfig) -> Result<Vec<String>, Strin
     let opened = access::open_for_start(login, &dirs);
     warnings.extend(opened.map_err(|error| error.to_string())?.warnings);
     Ok(warnings)
+}
+
+/// Fails if the data directory has a bucket, and the settings have none.
+pub(crate) fn check_bucket(config: &ServerConfig) -> Result<(), String> {
+    match config.remote() {
+        Some(_) => Ok(()),
+        None => Committer::require_no_prefix(&config.data_dirs[0]).map_err(|it| it.to_string()),
+    }
 }
 
 /// Divides the limit on open files among the shards.

@@ -133,7 +133,6 @@ struct Describe {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  ringlog topic alter events --config flush.policy=each
   ringlog topic alter events --config segment.ms=1h --delete-config flush.policy
   ringlog topic alter events --partitions 8
   ringlog topic alter events --accept-loss

@@ -517,7 +517,7 @@ mod tests {
         assert_eq!(config.flush, FlushPolicy::Each);
         for (given, hint) in [
             ("flush.policy=os", "flush.policy is given twice"),
-            ("flush.ms=5", "both set the flush policy"),
+            ("remote.storage.enable=true", "needs --remote"),
             ("retention.hours=5", "\"retention.ms\""),
             ("log.roll.ms=5", "\"segment.ms\""),
             ("segment.bytes=5", "1024"),

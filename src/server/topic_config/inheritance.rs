@@ -47,7 +47,8 @@ fn protects(name: &str, value: &Value) -> bool {
 
 /// Compares two limits of retention, of which a negative one is none.
 fn keeps_longer(one: &Value, other: &Value) -> bool {
-    matches!((one, other), (Value::Int(one), Value::Int(other)) if *other >= 0 && (*one < 0 || one > other))
+    let (Value::Int(one), Value::Int(other)) = (one, other) else { return false };
+    *other >= 0 && (*one < 0 || one > other)
 }
 
 /// The rules by which a running server stores its defaults with its topics.

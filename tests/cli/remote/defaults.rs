@@ -286,6 +286,8 @@ fn a_default_that_is_left_out_or_a_restore_deletes_nothing_but_another_value_app
     let configs = restored.client().describe_topic("new").unwrap().configs;
     let retention = configs.into_iter().find(|it| it.key == "retention.ms").unwrap();
     assert_eq!((&*retention.value, retention.source.name()), ("604800000", "default"));
+    let check = ["serve", "--check", &format!("--data-dir={}", site.path("a").display())];
+    assert!(crate::run(&check).2.contains("start with --remote"));
     let changed = site.serve("a", &["--topic-default=retention.ms=1h"]);
     assert_eq!(setting(&changed, "t", "retention.ms"), "3600000");
 }
