@@ -101,10 +101,14 @@ impl UserChanges<'_> {
                 ItemError(Code::RESOURCE_NOT_FOUND, why)
             })?;
         }
+        let mut is_replaced = false;
         for upsertion in &self.upsertions {
             let hash = once(upsertion.mechanism)?;
-            verifiers.insert(hash, verifier(hash, upsertion).map_err(unacceptable)?);
+            let new = verifier(hash, upsertion).map_err(unacceptable)?;
+            is_replaced |= verifiers.insert(hash, new).is_some();
         }
+        // Kafka's tool names one mechanism, and the old password must not live on in the other.
+        verifiers.retain(|hash, _| !is_replaced || seen.contains(hash));
         Ok(())
     }
 }

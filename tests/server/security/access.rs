@@ -149,6 +149,15 @@ fn plain_is_checked_against_the_one_scram_verifier_that_a_user_has() {
 }
 
 #[test]
+fn a_password_that_is_replaced_for_one_mechanism_ends_for_both() {
+    let server = administered();
+    let old = online(&server, "user add alice").unwrap();
+    assert_eq!(upsert(&mut connect(&server), vec![upsertion("alice", "new")]), Code::NONE);
+    assert!(!logs_in_by_plain(&server, "alice", old.trim()));
+    assert!(online(&server, "user list").unwrap().ends_with("alice  SCRAM-SHA-512\n"));
+}
+
+#[test]
 fn denials_win_and_only_permissions_imply_other_operations() {
     let server = administered();
     online(&server, "topic create orders-eu").unwrap();
