@@ -13,13 +13,13 @@ fn every_example_in_the_help_works_when_it_is_pasted() {
 }
 
 #[test]
-fn a_tilde_that_no_shell_has_expanded_is_taken_literally_with_a_warning() {
+fn a_tilde_that_no_shell_has_expanded_is_refused() {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let words = "produce --smoke --seconds 0.1 --dir=~/d".split(' ');
     let output = Command::new(PROGRAM).args(words).current_dir(&dir).output().unwrap();
     let notes = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && notes.contains("full path"), "{notes}");
-    assert!(dir.path().join("~/d").is_dir());
+    assert!(!output.status.success() && notes.contains("full path"), "{notes}");
+    assert!(!dir.path().join("~").exists());
 }
 
 #[test]

@@ -145,7 +145,8 @@ async fn create_topics(network: Rc<Network>, has_bucket: bool) {
     let common = [("segment.bytes", "10000"), ("index.interval.bytes", "1000")];
     let compact = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")];
     let tiered = [("remote.storage.enable", "true"), ("local.retention.bytes", "20000")];
-    admin.create_topic("t", 2, &[common, compact].concat()).await;
+    let uncopied = [("remote.storage.enable", "false")];
+    admin.create_topic("t", 2, &[&common[..], &compact, &uncopied].concat()).await;
     let kept = if has_bucket { [common, tiered].concat() } else { common.into() };
     admin.create_topic("kept", 1, &kept).await;
 }

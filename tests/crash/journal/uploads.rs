@@ -26,7 +26,7 @@ fn an_owners_stop_ends_although_uncopied_records_are_only_in_the_journal() {
         ..Options::default()
     };
     let mut server = Server::start(&world, &options).unwrap();
-    let configs = vec![("remote.storage.enable", "true"), ("retention.ms", "-1")];
+    let configs = vec![("remote.acks", "false"), ("retention.ms", "-1")];
     let create = CreateRequest { name: "t", partitions: 1, configs };
     server.call_control(&create).unwrap().ok().unwrap();
     let handle = server.partition("t", 0).unwrap().handle;

@@ -238,7 +238,7 @@ pub fn plain_settings(it: &mut Simulation) -> Vec<Change> {
         ("segment.bytes", Some(it.pick(&["1024", "4000", "100000"]))),
     ];
     // A topic without a copy may lose everything in a failover, which tests little.
-    let odds = if it.scene.is_plain_asynchronous { 3 } else { 2 };
+    let odds = if it.scene.is_plain_asynchronous { 6 } else { 2 };
     if it.scene.is_plain_asynchronous
         && it.scene.defaults.are_used
         && it.scene.defaults.is_first_start.get()

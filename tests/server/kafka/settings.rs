@@ -6,7 +6,6 @@ use ringlog_kafka::Code;
 use ringlog_kafka::messages::*;
 
 use super::{Peer, Served};
-use crate::support::wait::wait_until;
 
 const NEVER: &str = "9223372036854775807";
 const TOPIC: i8 = 2;
@@ -68,8 +67,11 @@ fn a_topic_has_the_settings_that_it_was_given_and_takes_back_what_is_described()
     let served = Served::new(&[]);
     let peer = &mut served.connect(0);
     let cases: [(&[_], _); 5] = [
-        (&[("flush.ms", "1000")], "interval:1s"),
-        (&[("flush.ms", "20"), ("flush.messages", "5")], "records:5,interval:20ms"),
+        (&[("flush.ms", "1000")], "group"),
+        (
+            &[("flush.policy", "os"), ("flush.ms", "20"), ("flush.messages", "5")],
+            "records:5,interval:20ms",
+        ),
         (&[("flush.policy", "each")], "each"),
         (&[("segment.bytes", "1048576")], "group"),
         (&[("segment.bytes", "4096"), ("max.message.bytes", "5000")], "group"),
@@ -86,12 +88,10 @@ fn a_topic_has_the_settings_that_it_was_given_and_takes_back_what_is_described()
         }
         assert_eq!([policy(peer, &topic), policy(peer, &clone)], [wanted; 2]);
     }
-    let differing = settings(&[("flush.policy", "each"), ("flush.ms", "1000")]);
-    assert_eq!(replace(peer, "t", &differing), Code::INVALID_CONFIG);
 }
 
 #[test]
-fn spelled_out_defaults_keep_acks_durable_and_what_weakens_them_is_said() {
+fn spelled_out_defaults_keep_acks_durable() {
     let served = Served::new(&[]);
     let defaults = settings(&[("flush.ms", NEVER), ("flush.messages", NEVER)]);
     create(&mut served.connect(0), "spelled", &defaults);
@@ -102,21 +102,11 @@ fn spelled_out_defaults_keep_acks_durable_and_what_weakens_them_is_said() {
         assert_eq!(described(peer, TOPIC, topic).1, defaults);
         assert_eq!(policy(peer, topic), "group");
     }
-
-    let weaker = settings(&[("flush.ms", "1000")]);
-    create(peer, "weak", &weaker);
-    assert_eq!(replace(peer, "t", &weaker), Code::NONE);
-    for topic in ["weak", "t"] {
-        let line = format!("topic {topic} has flush.policy=interval:1s instead of group");
-        wait_until(&line, || !served.server.lines(&line).is_empty());
-        let notices = served.server.client().describe_topic(topic).unwrap().notices;
-        assert!(notices.iter().any(|notice| notice.contains("power cut")), "{notices:?}");
-    }
 }
 
 /// Versions up to 0.3 stored Kafka's default as a number, and took it for the policy `os`.
 #[test]
-fn a_stored_topic_keeps_its_flush_policy_when_its_settings_are_sent_back() {
+fn a_topic_that_has_stored_kafkas_default_is_durable_again() {
     let mut served = Served::new(&[]);
     create(&mut served.connect(0), "old", &settings(&[("flush.ms", "123456789")]));
     assert!(served.server.stop().success());
@@ -128,10 +118,10 @@ fn a_stored_topic_keeps_its_flush_policy_when_its_settings_are_sent_back() {
     let (all, own) = described(peer, TOPIC, "old");
     assert_eq!(own, settings(&[("flush.ms", NEVER)]));
     for sent in [own, all] {
-        assert_eq!(policy(peer, "old"), "os");
+        assert_eq!(policy(peer, "old"), "group");
         assert_eq!(replace(peer, "old", &sent), Code::NONE);
     }
-    assert_eq!(policy(peer, "old"), "os");
+    assert_eq!(policy(peer, "old"), "group");
 }
 
 #[test]
