@@ -35,7 +35,7 @@ write_unit() { # SIDE
     -e "s/0.0.0.0:9092/127.0.0.1:${kafka_ports[$1]} --kafka-advertise 127.0.0.1:${kafka_ports[2]}/" \
     -e "s/0.0.0.0:7440/127.0.0.1:$((kafka_ports[$1] + native_after))/" \
     -e "s/logs.example.com/$RINGLOG_SERVER/" \
-    -e "s|s3://logs/prod|s3://ringlog/prod --remote-endpoint $endpoint|" >unit
+    -e "s|s3://logs/prod|s3://ringlog/prod|; s|https://s3.example.com|$endpoint|" >unit
 }
 
 # As the packaged unit does, this restarts a server that has failed.

@@ -71,8 +71,9 @@ impl<S: Stream> Link<S> {
         let mut answer = net.round_trip(&mut link, timeout.min(HELLO_WARN_AFTER)).await?;
         if answer.is_none() && timeout > HELLO_WARN_AFTER {
             tell(&format!(
-                "{address} accepted the connection, but has said nothing for {} s. A ringlog \
-                 server answers at once: this one is stuck, or another program uses the port",
+                "{address} accepted the connection, but has said nothing for {} s. A proxy may be \
+                 waiting for a takeover; otherwise the server is stuck, or another program uses \
+                 the port",
                 HELLO_WARN_AFTER.as_secs()
             ));
             answer = net.round_trip(&mut link, timeout - HELLO_WARN_AFTER).await?;

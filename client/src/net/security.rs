@@ -48,8 +48,8 @@ impl Security {
             ));
         }
         if !self.has_tls() && !is_loopback(host_of(address)) {
-            let text = "the password would cross the network unencrypted. Use TLS, or a tunnel \
-                        that starts at a loopback address";
+            let text = "the password would cross the network unencrypted. Use TLS, as with \
+                        --tls-ca FILE, or a tunnel that starts at a loopback address";
             return Err(AuthenticationFailure(text.into()));
         }
         Ok(Some(format!("{user}:{password}")))

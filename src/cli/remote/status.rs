@@ -143,7 +143,11 @@ fn as_text(status: &RemoteResponse<'_>, uncopied: &[String]) -> String {
         let (count, shown) = (uncopied.len(), &uncopied[..uncopied.len().min(NAMED_TOPICS_MAX)]);
         let more = if count > shown.len() { ", ..." } else { "" };
         let names = escaped(&shown.join(", "));
-        let _ = write!(text, "\ntopics without a current copy: {count} ({names}{more})");
+        let _ = write!(
+            text,
+            "\ntopics without a current copy: {count} ({names}{more}); `ringlog topic alter NAME \
+             --config remote.storage.enable=true` gives one"
+        );
     }
     let name = |one: &CopiedPartition<'_>| format!("{}-{}", escaped(one.topic), one.partition);
     let mut rows = table(&[

@@ -498,7 +498,10 @@ fn alter(args: &Alter) -> Result<(), Failure> {
     if !changes.is_empty() {
         let altered = args.server.connect()?.alter_topic(&args.name, &changes).map_err(failed)?;
         notes(&altered.notices);
-        print_line(&settings(&altered.configs))?;
+        print_line(&match changes[..] {
+            [(INCOMPLETE, None)] => format!("{} is served without what it has lost", args.name),
+            _ => settings(&altered.configs),
+        })?;
     }
     args.partitions.map_or(Ok(()), |partitions| add_partitions(args, partitions))
 }

@@ -79,6 +79,11 @@ pub(in crate::server) fn rules_for_standby(
     }
 }
 
+/// Returns true if a data directory has any ACL.
+pub(in crate::server) fn grants_rights(dir: &Path) -> bool {
+    file::load(dir).is_ok_and(|stored| stored.is_some_and(|it| !it.data.acls.is_empty()))
+}
+
 fn older_users(place: impl Display) -> String {
     format!(
         "{place} has users or ACLs from an earlier version, which ignored them without --login. \

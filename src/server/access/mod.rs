@@ -34,7 +34,7 @@ use unconfirmed::UnconfirmedChanges;
 pub(crate) use drives::{is_being_filled, is_later_dir};
 pub(crate) use file::{ACCESS_FILE_NAME, check_file};
 pub(super) use file::{FILE_BYTES_MAX as ACCESS_BYTES_MAX, closed_file, write_private};
-pub(super) use login::{choose_login, rules_for_standby};
+pub(super) use login::{choose_login, grants_rights, rules_for_standby};
 
 /// The users and ACLs of a data directory, whose lock the owner holds. The command line uses it on
 /// a stopped server.
@@ -159,7 +159,8 @@ pub(super) fn open_for_start(
     if acls.is_empty() {
         warnings.push(format!(
             "there are no ACLs, so no client has any rights. For a first administrator, stop the \
-             server and run `ringlog user add NAME --admin --data-dir {first}`"
+             server and run `ringlog user add NAME --admin --data-dir {first}`. In a pair, stop \
+             the standby before that, and add --standby-stopped"
         ));
     }
     let mut idle = acls.iter().filter_map(|acl| Some((acl, acl.never_matches()?)));

@@ -10,7 +10,7 @@ use super::history::wait_for_state;
 use super::restore::{ask, restore, wait_for_copy};
 use super::salvage::fenced_dirs;
 use super::site::{Site, wait_until};
-use super::standby::{ANY_PORT, SOON, first_owner, following, get, promote, serving};
+use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, get, promote, serving};
 use super::upload::alter;
 use crate::aborted::{assert_committed, producer, read, send};
 use crate::support::ports::free_address;
@@ -54,6 +54,18 @@ fn a_pair_with_default_topics_keeps_every_ack_although_no_tick_is_due() {
     append(&owner, "t", "a1 a2 a3");
     owner.kill();
     assert_eq!(read(&serving(standby), ReadUncommitted), "a1 a2 a3");
+}
+
+#[test]
+fn a_pair_that_requires_logins_does_not_begin_without_an_administrator() {
+    let site = Site::new();
+    let blank = site.stand_by("a", ANY_PORT, &["--login=required"]);
+    await_line(&blank, "has no owner yet");
+    assert!(promote(&site, "a", &["--force"]).unwrap_err().contains("ringlog user add"));
+    blank.kill();
+    let dir = format!("--data-dir={}", site.path("a").display());
+    assert_eq!(crate::run(&["user", "add", "admin", "--admin", &dir]).0, 0);
+    first_owner(&site, ANY_PORT, &["--login=required"]);
 }
 
 #[test]

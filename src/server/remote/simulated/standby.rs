@@ -36,8 +36,7 @@ impl SimulatedStandby {
         let store = store.for_role(config.standby_after);
         let (monitor, rules) = (RemoteMonitor::new(store.url()), SharedRules::default());
         let topic_defaults = server.resolve_topic_defaults().expect("they were checked");
-        let standby =
-            Standby { store, config, dirs, monitor, rules, has_given_login: false, topic_defaults };
+        let standby = Standby { store, config, dirs, monitor, rules, login: None, topic_defaults };
         let tasks = LocalSet::new();
         let task = tasks.spawn_local(async move {
             let (_keeps_open, promotions) = channel(1);

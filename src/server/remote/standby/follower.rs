@@ -10,7 +10,8 @@ use tokio::sync::mpsc::Receiver;
 use super::former::{claim_first_root, clear_blank, has_topics};
 use super::{POLL_MAX, Standby};
 use crate::format::remote::{AccessCopy, BucketState, UploadId};
-use crate::server::access::rules_for_standby;
+use crate::messages::login::LoginMode;
+use crate::server::access::{grants_rights, rules_for_standby};
 use crate::server::config::remote::SILENT_INTERVALS_MIN;
 use crate::server::remote::commit::{CommitError, Committer, probe, test_write};
 use crate::server::remote::host::{now, timeout};
@@ -267,10 +268,10 @@ impl<'a> Follower<'a> {
     }
 
     async fn update(&mut self) -> Result<(), CommitError> {
-        let Standby { store, dirs, rules, has_given_login, .. } = self.standby;
+        let Standby { store, dirs, rules, login, .. } = self.standby;
         if self.access != self.view.head.journal.access {
             let file = read_access(store, &self.view).await?;
-            let read = rules_for_standby(file.as_deref(), store.url(), *has_given_login);
+            let read = rules_for_standby(file.as_deref(), store.url(), login.is_some());
             rules.publish(Arc::new(read.map_err(CommitError::Unfit)?));
             self.access = self.view.head.journal.access;
         }
@@ -310,8 +311,16 @@ impl<'a> Follower<'a> {
 
     /// A typo in `--remote` must not make a standby serve an empty cluster, so this needs a person.
     async fn claim_unused(&self, is_forced: bool) -> Result<(), CommitError> {
-        let Standby { store, dirs, .. } = self.standby;
-        if !is_forced || has_topics(&dirs[0])? {
+        let Standby { store, dirs, login, .. } = self.standby;
+        if *login == Some(LoginMode::Required) && !grants_rights(&dirs[0]) {
+            return Err(CommitError::Refused(format!(
+                "{} has no owner yet, and nobody could log in here: check --remote, and use the \
+                 machine that has the administrator. If none has, stop this server, and run \
+                 `ringlog user add NAME --admin --data-dir {}`",
+                store.url(),
+                dirs[0].display()
+            )));
+        } else if !is_forced || has_topics(&dirs[0])? {
             return Err(CommitError::Refused(format!(
                 "{} has no owner yet: check --remote, and start the machine that has topics. If \
                  none has, begin a new cluster with `ringlog remote promote --force --data-dir {}`",

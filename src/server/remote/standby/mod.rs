@@ -28,6 +28,7 @@ use super::socket::{Promotion, RoleSocket};
 use super::store::Store;
 use crate::access::SharedRules;
 use crate::io::process::lock::{DirLock, WithoutLocks};
+use crate::messages::login::LoginMode;
 use crate::server::config::ServerConfig;
 use crate::server::config::remote::RemoteConfig;
 use crate::server::topic_config::TopicDefaults;
@@ -44,8 +45,8 @@ pub(super) struct Standby {
     pub monitor: RemoteMonitor,
     /// The owner's users and ACLs guard the metrics page.
     pub rules: SharedRules,
-    /// `--login` is not `auto`.
-    pub has_given_login: bool,
+    /// The value of `--login`, or `None` for `auto`.
+    pub login: Option<LoginMode>,
     pub topic_defaults: TopicDefaults,
 }
 
@@ -95,8 +96,8 @@ pub(in crate::server) fn stand_by(
     let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
     let (monitor, rules, topic_defaults) =
         (monitor.clone(), rules.clone(), server.resolve_topic_defaults()?);
-    let has_given_login = server.security.given_login().is_some();
-    let standby = Standby { store, config, dirs, monitor, rules, has_given_login, topic_defaults };
+    let login = server.security.given_login();
+    let standby = Standby { store, config, dirs, monitor, rules, login, topic_defaults };
     let runtime =
         tokio::runtime::Builder::new_current_thread().thread_name("standby").enable_all().build();
     let runtime = runtime.map_err(|error| format!("starting the standby: {error}"))?;
