@@ -84,7 +84,7 @@ impl SegmentDamage {
 
     /// Takes the result of an inspection of `bytes`. Unreadable ranges in them are replaced.
     /// Corrupt ones stay until a restart, because the producers' state may have been built without
-    /// them.
+    /// them. A range with any unreadable part counts as unreadable, so that it is inspected again.
     pub fn replace(&mut self, bytes: &Range<u64>, found: &[Damage]) {
         let is_inside = |old: &Damage| bytes.start <= old.pos && old.end_pos <= bytes.end;
         self.ranges.retain(|old| !(old.is_unreadable() && is_inside(old)));
@@ -93,7 +93,7 @@ impl SegmentDamage {
             for old in self.ranges.extract_if(.., |old| old.overlaps(&bytes)) {
                 (new.pos, new.first) = (new.pos, new.first).min((old.pos, old.first));
                 (new.end_pos, new.next) = (new.end_pos, new.next).max((old.end_pos, old.next));
-                new.reason = if old.is_unreadable() { new.reason } else { old.reason };
+                new.reason = if new.is_unreadable() { new.reason } else { old.reason };
             }
             self.insert(new);
         }
@@ -123,5 +123,24 @@ fn row(base: Offset, damage: &Damage) -> DamageRow {
         first: damage.first.get(),
         next: damage.next.get(),
         reason: damage.reason,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_read_error_that_passes_beside_a_corrupt_batch_costs_only_that_batch() {
+        let range = |bytes: Range<u64>, reason| {
+            let offset = |pos| Offset::new(pos as i64 / 100).unwrap();
+            let (first, next) = (offset(bytes.start), offset(bytes.end));
+            Damage { pos: bytes.start, end_pos: bytes.end, first, next, reason }
+        };
+        let corrupt = range(300..400, CutReason::Checksum);
+        let mut known = SegmentDamage::new(vec![corrupt], None);
+        known.replace(&(0..900), &[range(0..900, CutReason::Unreadable)]);
+        known.replace(&(0..900), &[corrupt]);
+        assert_eq!(known.ranges(), [corrupt]);
     }
 }

@@ -113,17 +113,22 @@ fn a_compaction_that_the_copy_has_missed_is_no_difference() {
 /// No manifest was ever saved, so only the cleaner's file tells this log from an emptied one.
 #[test]
 fn a_log_that_is_compacted_while_only_the_journal_has_it_continues_its_copy() {
-    let site = Site::new();
-    site.s3.inject(|request| request.key.ends_with(".log").then_some(Fault::Status(400)));
-    let server = site.serve("a", &["--compaction-interval", "10ms"]);
-    create(&server, &[("cleanup.policy", "compact")]);
-    fill(&server, "aba|");
-    wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 3").is_empty());
-    server.kill();
-    assert_eq!(BucketCopy::last(&site).keys().join(""), "aba", "the cleaner waits for the tick");
-    site.s3.heal();
-    let server = site.serve("a", &[]);
-    wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "ba");
+    for rotten in [None, Some(b"\xb3"), Some(b"1")] {
+        let site = Site::new();
+        site.s3.inject(|request| request.key.ends_with(".log").then_some(Fault::Status(400)));
+        let server = site.serve("a", &["--compaction-interval", "10ms"]);
+        create(&server, &[("cleanup.policy", "compact")]);
+        fill(&server, "aba|");
+        wait_until(&server, "a pass ends", || !server.lines("compacted up to offset 3").is_empty());
+        server.kill();
+        assert_eq!(BucketCopy::last(&site).keys().join(""), "aba", "the cleaner awaits the tick");
+        if let Some(bytes) = rotten {
+            std::fs::write(site.path("a/t-0/ringlog-remote.compacted"), bytes).unwrap();
+        }
+        site.s3.heal();
+        let server = site.serve("a", &[]);
+        wait_until(&server, "it is copied", || BucketCopy::last(&site).keys().join("") == "ba");
+    }
 }
 
 #[test]

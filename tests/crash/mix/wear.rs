@@ -98,10 +98,10 @@ pub fn damage_another_file(it: &mut Simulation, has_stopped: bool) -> Option<()>
     let is_flip = it.prng.coin();
     // A journal has the only copy of its commits. Only a repair restores the files that stand for
     // evicted segments.
-    let has_bucket = it.bucket.is_some();
+    let (will_pass, has_bucket) = (!is_flip && !it.has_lasting_errors, it.bucket.is_some());
     let is_fit = |kind: &str| match kind {
         "log" => false,
-        "journal" => !is_flip || has_stopped,
+        "journal" => has_stopped || will_pass,
         "txnindex" | "ringlog-remote.json" => !has_bucket,
         _ => true,
     };

@@ -39,7 +39,7 @@ pub(super) async fn check(
 ) -> Result<Continuity, StoreError> {
     let copy = &with_tail(committed.cloned().unwrap_or_default(), tail);
     let compacted_to = on_disk(id.dir.join(COMPACTED_FILE), |path| Ok(read_offset(path)));
-    id.compacted_to.set(compacted_to.await?);
+    id.compacted_to.set(compacted_to.await?.unwrap_or(view.state.tail.base));
     let planned = plan(id, copy, view, &[]).map(drop);
     if take_replace_request(id).await? || (planned.is_err() && copy.uploads().next().is_none()) {
         return Ok(Continuity::Replaced(evicted_part(copy, &view.state)));
@@ -106,10 +106,10 @@ fn with_tail(mut manifest: Manifest, tail: Option<&LogTail>) -> Manifest {
     }
 }
 
-/// A file that is missing or damaged counts as 0, which excuses no difference.
-fn read_offset(path: &Path) -> i64 {
-    let bytes = host().load(path, OFFSET_BYTES_MAX).unwrap_or_default().unwrap_or_default();
-    String::from_utf8_lossy(&bytes).parse().unwrap_or(0)
+/// A missing file counts as 0. `None` is for a damaged one: any sealed segment may be compacted.
+fn read_offset(path: &Path) -> Option<i64> {
+    let bytes = host().load(path, OFFSET_BYTES_MAX).ok()?;
+    bytes.map_or(Some(0), |bytes| String::from_utf8_lossy(&bytes).parse().ok())
 }
 
 fn evicted_part(copy: &Manifest, log: &CopyState) -> Manifest {
@@ -149,7 +149,7 @@ async fn ends_alike(
     // leaves a log with evicted segments alone.
     let has_excuse = id.may_be_compacted(view, base)
         && base < log.tail.base
-        && (view.manifest.is_some() || base < id.compacted_to.get())
+        && (view.manifest.is_some() || id.compacted_to.get() > 0)
         && log.local_start == log.log_start;
     if has_excuse && !rewritten::is_uncompacted(cx, id, view, base).await? {
         return Ok(true);
