@@ -2,6 +2,7 @@
 //! started.
 
 use super::{output_of, ringlog};
+use crate::support::ports::free_address;
 use crate::support::process::Server;
 
 const CONTAINERFILE: &str = include_str!("../../packaging/container/Containerfile");
@@ -83,7 +84,7 @@ fn the_compose_file_publishes_what_it_advertises_and_its_health_check_follows_th
     let check = lines().find_map(|line| line.strip_prefix("test: ")).unwrap();
     let check: Vec<String> = serde_json::from_str(check).unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let mut server = Server::start(&dir.path().join("data"), 1, &[], |_| {});
+    let mut server = Server::start_at(&free_address(), &dir.path().join("data"), 1, &[], |_| {});
     let mut command = ringlog();
     command.args(&check[2..]).env("RINGLOG_SERVER", server.address());
     assert!(command.output().unwrap().status.success());
