@@ -101,7 +101,7 @@ pub fn damage_another_file(it: &mut Simulation, has_stopped: bool) -> Option<()>
     let (will_pass, has_bucket) = (!is_flip && !it.has_lasting_errors, it.bucket.is_some());
     let is_fit = |kind: &str| match kind {
         "log" => false,
-        "journal" => is_flip && has_stopped || will_pass,
+        _ if kind.ends_with(".journal") => is_flip && has_stopped || will_pass,
         "txnindex" | "ringlog-remote.json" => !has_bucket,
         _ => true,
     };
