@@ -244,7 +244,8 @@ impl Ledger {
         self.ticked_after(sent_after);
     }
 
-    /// An offline log leaves the cut. Call this before [`Ledger::process_ended`].
+    /// An offline or unreadable log leaves the cut, and a successor withholds it until the operator
+    /// accepts the loss. Call this before [`Ledger::process_ended`].
     pub fn plain_may_be_offline(&mut self) {
         for log in PLAIN {
             (self.logs[log].is_in_cut, self.logs[log].ticked) = (false, Bounds::default());

@@ -67,6 +67,9 @@ async fn passing_errors(scene: Rc<Scene>, mut prng: Prng) {
         if let Some((path, pos)) = found.filter(|(path, pos)| world.spoil(path, *pos)) {
             info!("{} is unreadable at {pos} for a while", path.display());
             scene.count("passing read errors");
+            if path.to_string_lossy().contains("/plain-") {
+                scene.ledger().plain_may_be_offline();
+            }
         }
     }
     scene.network.sleep(Micros::from_ms(prng.below(2500))).await;
