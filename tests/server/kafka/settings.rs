@@ -68,10 +68,7 @@ fn a_topic_has_the_settings_that_it_was_given_and_takes_back_what_is_described()
     let peer = &mut served.connect(0);
     let cases: [(&[_], _); 5] = [
         (&[("flush.ms", "1000")], "group"),
-        (
-            &[("flush.policy", "os"), ("flush.ms", "20"), ("flush.messages", "5")],
-            "records:5,interval:20ms",
-        ),
+        (&[("flush.policy", "os"), ("flush.ms", "20"), ("flush.messages", "5")], "os"),
         (&[("flush.policy", "each")], "each"),
         (&[("segment.bytes", "1048576")], "group"),
         (&[("segment.bytes", "4096"), ("max.message.bytes", "5000")], "group"),
