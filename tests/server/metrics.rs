@@ -115,7 +115,11 @@ impl InProcessServer {
             let mut socket = self.dial();
             socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: here\r\n\r\n").unwrap();
             let asked_at = Instant::now();
-            let is_closed = socket.peek(&mut [0]).expect("an answer") == 0;
+            // The end of another server's ring in this process may interrupt the call.
+            let is_closed = match socket.peek(&mut [0]) {
+                Err(error) if error.kind() == std::io::ErrorKind::Interrupted => continue,
+                peeked => peeked.expect("an answer") == 0,
+            };
             let is_timeout = is_closed && asked_at.elapsed() > Duration::from_secs(5);
             if !is_timeout || began.elapsed() > BLOCKED {
                 break answer(&mut socket);
