@@ -218,7 +218,7 @@ servers=127.0.0.1:$((kafka_ports[0] + native_after)),127.0.0.1:$((kafka_ports[1]
 if [ "$front" = haproxy ]; then
   bootstrap=127.0.0.1:${kafka_ports[2]} servers=127.0.0.1:$((kafka_ports[2] + native_after))
   advertised=(--advertise "$servers" --kafka-advertise "$bootstrap")
-  start_haproxy
+  start_haproxy ''
 fi
 for side in 0 1; do
   "$python" "$root/scripts/failover/proxy.py" $((port + 8 + side)) "${endpoint##*:}" 30 \

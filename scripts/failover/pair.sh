@@ -12,9 +12,9 @@ choose_ports() {
 
 # The packaged configuration gets other addresses, and an offset from its ports to each server's. It
 # loses the lines that need root or a system log.
-start_haproxy() { # [CERTIFICATE]
+start_haproxy() { # CERTIFICATE (empty without TLS)
   local first=${kafka_ports[2]} native=$((kafka_ports[2] + native_after)) side offset edits=()
-  if [ $# = 1 ]; then edits+=(-e "s|/etc/haproxy/server.pem|$1|"); else edits+=(-e /check-ssl/d); fi
+  if [ -n "$1" ]; then edits+=(-e "s|/etc/haproxy/server.pem|$1|"); else edits+=(-e /check-ssl/d); fi
   for side in 0 1; do
     offset=$(printf %+d $((kafka_ports[side] - first)))
     edits+=(-e "s/192.0.2.$((side + 1))\$/127.0.0.1:$offset port $((port + side))/")
