@@ -84,7 +84,10 @@ impl Partitions {
                 let link = self.journals.link(cx, &spec, dir);
                 let reopen = Reopen::new(now, usable);
                 let drive = cx.disk.find(&spec.dir);
-                let mut partition = OpenPartition::new(spec, log, link, reopen, retain_at, drive);
+                let is_volatile =
+                    cx.config.volatile_dirs.iter().any(|it| spec.dir.parent() == Some(it));
+                let mut partition =
+                    OpenPartition::new(spec, log, link, reopen, retain_at, drive, is_volatile);
                 self.uploads.apply_refusal(&mut partition);
                 partition.publish();
                 self.offline.remove(&handle);

@@ -1,6 +1,5 @@
 //! One open partition: its log, its settings, and its way from open to closed.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -46,6 +45,8 @@ pub(crate) struct OpenPartition {
     handle: Handle,
     /// The number of its drive in the shard.
     drive: usize,
+    /// No flush makes its data directory durable.
+    is_volatile: bool,
     log: Partition,
     /// `None` if the flush method is not the journal.
     link: Option<JournalLink>,
@@ -87,6 +88,7 @@ impl OpenPartition {
         reopen: Reopen,
         retain_at: Micros,
         drive: usize,
+        is_volatile: bool,
     ) -> OpenPartition {
         log.swap_gate_mut().note_new_settings();
         let has_remote_acks = spec.settings.has_remote_acks(&spec.topic);
@@ -94,6 +96,7 @@ impl OpenPartition {
         OpenPartition {
             handle: spec.handle,
             drive,
+            is_volatile,
             settings: spec.settings.clone(),
             gauges: Arc::clone(&spec.gauges),
             is_closed_to_clients: spec.topic == TRANSACTIONS_TOPIC,
@@ -178,8 +181,8 @@ impl OpenPartition {
         self.holds_groups
     }
 
-    pub fn is_in(&self, data_dir: &Path) -> bool {
-        self.spec.dir.parent() == Some(data_dir)
+    pub fn is_volatile(&self) -> bool {
+        self.is_volatile
     }
 
     /// Topic and index, as messages name a partition.

@@ -203,8 +203,7 @@ impl Produce {
             warn_of_old_records(partition, old_records);
         }
         if level != AckLevel::None {
-            let is_volatile = cx.config.volatile_dirs.iter().any(|dir| partition.is_in(dir));
-            return ProduceOutcome::Staged { append_time, is_volatile };
+            return ProduceOutcome::Staged { append_time, is_volatile: partition.is_volatile() };
         }
         let (base, log_start) = (staged.base_offset, partition.log().log_start());
         let response = ProduceResponse { base, append_time, level_met: AckLevel::None, log_start };
