@@ -71,6 +71,11 @@ impl FileCopy {
         Some(FileCopy { modified_ms, is_beside_original, content })
     }
 
+    /// Like [`Self::read`], for callers without an I/O engine. It logs nothing.
+    pub fn load(dir: &Path, name: &str) -> Option<FileCopy> {
+        FileCopy::parse(&std::fs::read(path_of(dir, name)).ok()?)
+    }
+
     /// Returns `None` if the copy is missing or damaged.
     pub fn read<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path, name: &str) -> Option<FileCopy> {
         let path = path_of(dir, name);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::format::identity::{MetaProperties, render_uuid};
 use crate::log::datadir::{META, UNFINISHED_MARKER};
-use crate::server::copies::{self, FileCopy};
+use crate::server::copies::FileCopy;
 use crate::server::topic_file::{self, Directory, TopicFile};
 
 pub(super) struct Drives {
@@ -43,17 +43,13 @@ pub(crate) fn is_being_filled(dir: &Path) -> bool {
 /// Returns true if `dir` is one of a server's directories, but has never been its first.
 pub(crate) fn is_later_dir(dir: &Path) -> bool {
     !dir.join(topic_file::FILE_NAME).exists()
-        && copy_of_topics(dir).is_some_and(|copy| !copy.is_beside_original)
+        && FileCopy::load(dir, topic_file::FILE_NAME).is_some_and(|copy| !copy.is_beside_original)
 }
 
 fn listed(first: &Path) -> Vec<Directory> {
     let original = fs::read(first.join(topic_file::FILE_NAME)).unwrap_or_default();
-    let copied = || TopicFile::parse(&copy_of_topics(first)?.content).ok();
+    let copied = || TopicFile::parse(&FileCopy::load(first, topic_file::FILE_NAME)?.content).ok();
     TopicFile::parse(&original).ok().or_else(copied).map_or(Vec::new(), |file| file.directories)
-}
-
-fn copy_of_topics(dir: &Path) -> Option<FileCopy> {
-    FileCopy::parse(&fs::read(copies::path_of(dir, topic_file::FILE_NAME)).ok()?)
 }
 
 fn id_in(dir: &Path) -> Option<String> {

@@ -10,7 +10,7 @@ use crate::format::checksum::crc32c;
 use crate::messages::login::LoginMode;
 use crate::server::config::security::Service;
 use crate::server::config::{ConfigError, ServerConfig};
-use crate::server::copies::{self, FileCopy};
+use crate::server::copies::FileCopy;
 use crate::server::error::RunError;
 use crate::server::topic_file;
 
@@ -94,10 +94,7 @@ fn older_users(place: impl Display) -> String {
 /// Reads the file that a start will use. A first directory without topics may be about to get it
 /// from a copy, and a file in a later directory stops the start when the users are loaded.
 fn read(dirs: &[PathBuf], is_used: bool) -> Result<Option<StoredAccess>, RunError> {
-    let copy = |dir: &Path| {
-        let copy = FileCopy::parse(&std::fs::read(copies::path_of(dir, ACCESS_FILE_NAME)).ok()?)?;
-        file::parse(&copy.content).ok()
-    };
+    let copy = |dir: &Path| file::parse(&FileCopy::load(dir, ACCESS_FILE_NAME)?.content).ok();
     let original = dirs.iter().find_map(|dir| file::load(dir).transpose()).transpose()?;
     Ok(original.or_else(|| dirs.iter().filter(|_| !is_used).find_map(|dir| copy(dir))))
 }
