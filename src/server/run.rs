@@ -22,7 +22,6 @@ use super::login::Certificates;
 use super::metrics::{MetricsEndpoint, PageGuard, Readiness};
 use super::notify::Notifier;
 use super::remote::RemoteMonitor;
-use super::remote::commit::Committer;
 use super::remote::download::Downloader;
 use super::remote::standby::stand_by;
 use super::remote::upload::{UploadParams, Uploader};
@@ -389,9 +388,7 @@ fn start_uploader(
 ) -> Result<Option<Uploader>, RunError> {
     control.set_remote_monitor(monitor.clone());
     let (config, first_dir) = (control.config(), control.first_dir());
-    if monitor.is_none() {
-        Committer::require_no_prefix(first_dir).map_err(|e| RunError::Failed(e.to_string()))?;
-    }
+    preflight::check_bucket(config).map_err(RunError::Failed)?;
     let (dirs, large_max) = (&config.data_dirs, config.memory.large_uploads_max);
     let start = |(config, monitor)| {
         let (control, shards) = (sender.clone(), shards.to_vec());
