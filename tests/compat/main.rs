@@ -8,6 +8,8 @@ mod consumers;
 mod data_dirs;
 mod documented;
 mod features;
+#[path = "../support/needs.rs"]
+mod needs;
 mod pair;
 #[path = "../support/ports.rs"]
 mod ports;

@@ -26,9 +26,11 @@ pub fn flushed_level() -> AckLevel {
 }
 
 pub fn flushed_level_in(dir: impl AsRef<Path>) -> AckLevel {
-    let mut stat = Command::new("stat");
-    let kind = stat.args(["-f", "-c", "%T"]).arg(dir.as_ref()).output().unwrap().stdout;
-    if kind == b"tmpfs\n" { AckLevel::Written } else { AckLevel::Durable }
+    if super::needs::file_system(dir.as_ref()) == "tmpfs" {
+        AckLevel::Written
+    } else {
+        AckLevel::Durable
+    }
 }
 
 /// Standard output and standard error of a command, in this order.
