@@ -24,7 +24,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// What a message has in place of a value that may be a secret.
+/// An error message prints this text in place of a value that may be a password or a key.
 pub const HIDDEN: &str = "(not shown, in case it is a secret)";
 
 /// Quotes the path of a key or password file. People also give the secret itself there, so this

@@ -16,7 +16,7 @@ pub fn check_user_name(name: &str) -> Result<(), String> {
     if name.is_empty() || name.len() > USER_NAME_BYTES_MAX {
         Err(format!("a user's name has 1 to {USER_NAME_BYTES_MAX} bytes"))
     } else if name.contains(|letter: char| letter == ':' || letter.is_control()) {
-        // What follows a colon may be a password.
+        // The message leaves the name out, because people type `NAME:PASSWORD` here.
         Err("a user's name has no colon and no control character".into())
     } else if name == WILDCARD || name == Principal::anonymous().name() {
         Err(format!("the name {name:?} has a meaning in ACLs: choose another"))
