@@ -167,6 +167,10 @@ fn show_losses(relocation: &Relocation) -> Result<(), Failure> {
         };
         rows.add_row([format!("{topic}-{index}"), lost]);
     }
+    for (topic, index) in relocation.stranded() {
+        let lost = "its log start, so deleted records may return; after a crash, its last records";
+        rows.add_row([format!("{topic}-{index}"), lost.to_owned()]);
+    }
     print_line(&lines(&rows))?;
     let topics = relocation.topics_with_loss();
     let effects = [
@@ -174,7 +178,10 @@ fn show_losses(relocation: &Relocation) -> Result<(), Failure> {
             OFFSETS_TOPIC,
             "Consumer groups lose committed offsets, and then begin where auto.offset.reset says.",
         ),
-        (TRANSACTIONS_TOPIC, "Open transactions may never end: see `ringlog groups transactions`."),
+        (
+            TRANSACTIONS_TOPIC,
+            "Open transactions may never end: see `ringlog groups --transactions`.",
+        ),
     ];
     effects
         .iter()

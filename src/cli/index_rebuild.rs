@@ -14,10 +14,9 @@ use crate::format::index::IndexLimits;
 use crate::format::name::PartitionDir;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
-use crate::server::topic_file::change_log;
-use crate::server::topics::{self, TopicFile};
+use crate::server::dirs::read_stopped_topics;
 use crate::tools::findings::{Finding, Reporter};
-use crate::tools::partition::{is_data_dir, read_small};
+use crate::tools::partition::{is_data_dir, real_path};
 use crate::tools::rebuild::{self, Change, RebuildOptions};
 use crate::tools::verify;
 
@@ -36,7 +35,8 @@ Examples:
 It rebuilds .index, .timeindex, .txnindex and .snapshot files as a broker's
 recovery does: those that `ringlog verify` finds invalid, or every one with
 --all. It never modifies a log. Stop the server first. After an unclean shutdown
-it leaves the files of segments that may be unflushed to the server's recovery.")]
+it leaves the files of segments that may be unflushed to the server's recovery. It changes no file from a damaged
+segment on, because `ringlog repair` needs them.")]
 pub struct IndexRebuildArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]
@@ -58,10 +58,10 @@ pub struct IndexRebuildArgs {
 }
 
 pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
-    let dir = std::fs::canonicalize(&args.dir)?;
+    let dir = real_path(&args.dir)?;
     let root = if args.dry_run { None } else { enter(&args.dir)? };
     let _lock = root.as_deref().map(lock).transpose()?;
-    let known = settings(&dir)?;
+    let known = settings(&dir).unwrap_or_default();
     let own = |name: &str| known.get(name).and_then(|value| value.parse().ok());
     let interval = args.index_interval_bytes.or_else(|| own("index.interval.bytes"));
     let index_bytes = args.segment_index_bytes.or_else(|| own("segment.index.bytes"));
@@ -86,26 +86,15 @@ pub fn run(args: &IndexRebuildArgs) -> Result<(), Failure> {
 }
 
 /// Reads the topic's setting overrides from the server's topic file, if that exists.
-fn settings(dir: &Path) -> Result<BTreeMap<String, String>, Failure> {
-    let root = dir.parent().unwrap_or(dir);
-    let path = root.join(topics::FILE_NAME);
-    let name = dir.file_name().unwrap_or_default().to_string_lossy();
-    let topic = PartitionDir::parse(&name).map(|partition| partition.topic.to_owned());
-    let (Ok(topic), Some(bytes)) = (topic, read_small(&path)?) else {
-        return Ok(BTreeMap::new());
-    };
-    let wrong = |error| Failure(format!("{}: {error}", path.display()));
-    let mut file = TopicFile::parse(&bytes).map_err(wrong)?;
-    let path = root.join(change_log::FILE_NAME);
-    let replayed = change_log::replay(&mut file, &read_small(&path)?.unwrap_or_default());
-    replayed.map_err(|error| Failure(format!("{}: {error}", path.display())))?;
-    Ok(file.find(&topic).map(|topic| topic.configs.clone()).unwrap_or_default())
+fn settings(dir: &Path) -> Option<BTreeMap<String, String>> {
+    let topic = PartitionDir::parse(dir.file_name()?.to_str()?).ok()?.topic;
+    Some(read_stopped_topics(dir.parent()?)?.find(topic)?.configs.clone())
 }
 
 /// Continues as the user of the data directory that contains `dir`, or else as that of `dir`.
 /// Returns that data directory.
 pub(super) fn enter(dir: &Path) -> Result<Option<PathBuf>, Failure> {
-    let real = std::fs::canonicalize(dir)?;
+    let real = real_path(dir)?;
     let root = real.parent().filter(|root| is_data_dir(root));
     switch_to_owner(root.unwrap_or(dir), &[dir])?;
     Ok(root.map(Path::to_path_buf))

@@ -16,11 +16,11 @@ use crate::io::buffers::Pool;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
+use crate::log::repair::DamagedSegment;
 use crate::server::config::remote::StoreArgs;
 use crate::server::dirs::repair::{PartitionRepair, Repair, RepairOutcome};
 use crate::server::remote::repair::take_copies;
 use crate::tools::partition::is_data_dir;
-use crate::tools::rebuild::{self, RebuildOptions};
 
 #[derive(Args, Debug)]
 #[command(mut_arg("remote", |arg| arg.required(false)))]
@@ -59,17 +59,45 @@ pub fn run(args: &RepairArgs) -> Result<(), Failure> {
     });
     let mut io = SyscallIo::new(SyscallOptions::inline())?;
     let fs = &mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20));
-    let mut repair = Repair::survey(fs, &data_dir, only.as_deref())?;
-    let mut restored = Vec::new();
+    let Some(mut outcome) = repair_once(fs, args, &data_dir, only.as_deref())? else {
+        let dir = args.dir.display();
+        return print_line(&format!(
+            "{dir}: no damaged records are known; `ringlog verify {dir}` looks for more"
+        ));
+    };
+    // A segment that has become readable takes its journal's entries, and can be repaired then.
+    if outcome.awaits_replay && outcome.refused == 0 {
+        outcome = repair_once(fs, args, &data_dir, only.as_deref())?.unwrap_or_default();
+    }
+    if outcome.refused > 0 {
+        let refused = outcome.refused;
+        return Err(Failure(format!(
+            "files not repaired: {refused}. To give up what is shown as lost, add --accept-loss"
+        )));
+    }
+    if outcome.awaits_replay {
+        print_line(
+            "A journal has records for these segments. Start the server, which replays them. If \
+             it then reports damage, stop it and repair again.",
+        )?;
+    }
+    Ok(())
+}
+
+/// Returns `None` if there is nothing to repair.
+fn repair_once(
+    fs: &mut BlockingFs<'_, SyscallIo>,
+    args: &RepairArgs,
+    data_dir: &Path,
+    only: Option<&str>,
+) -> Result<Option<RepairOutcome>, Failure> {
+    let (mut repair, mut restored) = (Repair::survey(fs, data_dir, only)?, Vec::new());
     if let Some(store) = &args.store {
         restored = with_store(store, async |store| take_copies(store, &mut repair).await)??;
     }
     restored.iter().try_for_each(|path| print_line(&format!("restored {}", path.display())))?;
     if !repair.has_damage() && restored.is_empty() {
-        let dir = args.dir.display();
-        return print_line(&format!(
-            "{dir}: no damaged records are known; `ringlog verify {dir}` looks for more"
-        ));
+        return Ok(None);
     }
     for (path, lines) in repair.losses(fs)? {
         print_line(&path.display().to_string())?;
@@ -78,17 +106,14 @@ pub fn run(args: &RepairArgs) -> Result<(), Failure> {
         )?;
     }
     if args.store.is_none() {
-        require_no_bucket(&repair, &data_dir)?;
+        require_no_bucket(&repair, data_dir)?;
     }
     let outcome = repair.apply(fs, args.accept_loss)?;
-    for one @ PartitionRepair { log, .. } in &repair.partitions {
-        // Restored batches may belong to transactions that a recovery has not seen.
-        if outcome.refused == 0 && !outcome.awaits_replay && one.has_copies() {
-            let options = RebuildOptions { limits: log.limits, all: false, dry_run: false };
-            rebuild::run(&log.dir, &options, &mut rebuild::Unreported)?;
-        }
+    for (path, kept) in &outcome.repaired {
+        print_line(&format!("repaired {}", path.display()))?;
+        kept.iter().try_for_each(|path| print_line(&format!("  kept    {}", path.display())))?;
     }
-    report(outcome)
+    Ok(Some(outcome))
 }
 
 /// Returns the data directory, and the name of the partition if `dir` is one.
@@ -113,7 +138,8 @@ fn require_no_bucket(repair: &Repair, data_dir: &Path) -> Result<(), Failure> {
     // A partition whose records are all in ticks has no manifest.
     let has_bucket = claim_on_bucket(data_dir).is_some();
     let is_copied = |one: &&PartitionRepair| {
-        !one.segments.is_empty() && (has_bucket || one.log.dir.join(SAVED_MANIFEST_FILE).exists())
+        one.segments.iter().any(DamagedSegment::has_loss)
+            && (has_bucket || one.log.dir.join(SAVED_MANIFEST_FILE).exists())
     };
     match repair.partitions.iter().find(is_copied) {
         None => Ok(()),
@@ -122,25 +148,4 @@ fn require_no_bucket(repair: &Repair, data_dir: &Path) -> Result<(), Failure> {
              the server's --remote"
         ))),
     }
-}
-
-fn report(
-    RepairOutcome { repaired, refused, awaits_replay }: RepairOutcome,
-) -> Result<(), Failure> {
-    for (path, kept) in repaired {
-        print_line(&format!("repaired {}", path.display()))?;
-        kept.iter().try_for_each(|path| print_line(&format!("  kept    {}", path.display())))?;
-    }
-    if refused > 0 {
-        return Err(Failure(format!(
-            "files not repaired: {refused}. To give up what is shown as lost, add --accept-loss"
-        )));
-    }
-    if awaits_replay {
-        print_line(
-            "The journal has records for these segments. Start the server, which replays them. If \
-             it then reports damage, stop it and repair again.",
-        )?;
-    }
-    Ok(())
 }

@@ -13,12 +13,17 @@ use super::output::render::bytes;
 use super::output::render::paragraph;
 use super::output::{StdoutWriter, eprint_line};
 use super::{Failure, interrupt};
+use crate::format::checkpoint::parse_offsets;
+use crate::format::identity::{MetaProperties, render_uuid};
 use crate::io::process::lock::is_held_by_ringlog;
+use crate::log::datadir::META;
 use crate::policy::units::parse_size;
+use crate::server::dirs::read_stopped_topics;
 use crate::server::remote::socket::is_standby_dir;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
+use crate::tools::partition::{CHECKPOINTS, read_small};
 use crate::tools::verify::reports::DamageReports;
 
 use crate::tools::findings::{Finding, FindingKind, Reporter};
@@ -35,8 +40,7 @@ Examples:
 It scans every log and checks CRCs, records and offset order. Then it checks the
 indexes, producer snapshots, leader epochs, checkpoints and file names against
 the logs. The server may be running; a finding then counts only if a second scan
-repeats it. It changes no file, but reports damaged records to the server, which
-then stops serving them.
+repeats it. It changes no file, but reports damaged records to the server, which then lists them.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
 finding gives its location, its effect and a remedy.")]
@@ -117,6 +121,31 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
         producer_ids::parse(bytes).map(drop)
     });
     preflight::verify_files(dir, watch);
+    check_partitions(dir, watch);
+}
+
+/// Compares the partitions that a data directory should have with those that it has. Its checkpoint
+/// keeps the rows of moved partitions for a while, so it counts only without a topic file.
+fn check_partitions(dir: &Path, reporter: &mut dyn Reporter) {
+    let read = |name| read_small(&dir.join(name)).ok().flatten().unwrap_or_default();
+    let id =
+        MetaProperties::parse(&read(META)).ok().and_then(|meta| meta.directory_id).map(render_uuid);
+    let Some(file) = read_stopped_topics(dir) else {
+        let rows = parse_offsets(&read(CHECKPOINTS[0])).unwrap_or_default();
+        let expected = rows.iter().map(|row| (&*row.topic, row.partition));
+        return verify::missing_partitions(dir, CHECKPOINTS[0], expected, reporter);
+    };
+    let Some(own) = file.directories.iter().find(|it| Some(&it.id) == id.as_ref()) else { return };
+    for topic in file.topics.iter().filter(|topic| !topic.making) {
+        let here =
+            (0..topic.partitions).filter(|it| file.listed_number(topic, *it) == Some(own.number));
+        verify::missing_partitions(
+            dir,
+            "the topic file",
+            here.map(|it| (&*topic.name, it as i32)),
+            reporter,
+        );
+    }
 }
 
 struct FindingPrinter {

@@ -131,8 +131,8 @@ pub fn start(flags: Flags) -> Result<RunningServer, RunError> {
     launch(flags, |_| Ok(()))?.ok_or_else(exited_in_startup)
 }
 
-/// Calls `before_bind` before the addresses are announced, because a supervisor may send a
-/// signal as soon as it sees them. A standby calls it before it waits, and returns `None` if it is
+/// Calls `before_bind` before the first request is answered, because a supervisor may send a
+/// signal as soon as it sees that. A standby calls it before it waits, and returns `None` if it is
 /// stopped.
 fn launch(
     flags: Flags,
@@ -277,6 +277,8 @@ fn serve(
     config.storage = config.storage.note_ineffective(&config, chosen.kind, tuning.cold_reads);
     let (addresses, mailboxes) = (threads.addresses.clone(), threads.mailboxes.clone());
     let downloads = downloader.as_ref().map(Downloader::link);
+    // From here on a client may get an answer, and whoever sees that may ask for a stop.
+    watch_signals()?;
     threads.begin_serving(&config, hello(&config, &chosen, &data_dirs, &addresses), downloads);
     log_partition_count(&config, descriptors, data_dirs.found().count());
     let mut control = Control::new(io, config, data_dirs, topics, mailboxes.clone())?;
@@ -291,7 +293,6 @@ fn serve(
         step(&mut control, &work, &mut timers)?;
         readiness.set(control.phase() == Phase::Serving);
         if control.phase() == Phase::Serving && cleaner.is_none() {
-            watch_signals()?;
             let _ = ready.send(announce(&threads));
             cleaner = Some(Cleaner::start(control.config(), &tuning.drives, &sender, &mailboxes));
         }

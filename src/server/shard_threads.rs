@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::config::security::Service;
-use super::config::{ServerConfig, ValidateFlag};
+use super::config::{CheckReadsFlag, ServerConfig, ValidateFlag};
 use super::error::RunError;
 use super::log_queue::SHARD_THREAD_PREFIX;
 use super::login::{Certificates, LoginThreads};
@@ -279,6 +279,7 @@ impl ShardThread {
             fetch: FetchConfig {
                 forced_path: config.fetch_path.forced(),
                 cold_reads: self.tuning.cold_reads,
+                is_unchecked: config.check_reads == CheckReadsFlag::Off,
             },
             depth: match config.validate {
                 ValidateFlag::Deep => Depth::Deep,

@@ -29,6 +29,8 @@ pub enum FindingKind {
     OwnFile,
     /// The log ends before a checkpointed offset.
     LogEnd,
+    /// The topic file or a checkpoint names a partition whose directory is missing.
+    MissingPartition,
     /// An index has no `.log`.
     Orphan,
     /// An interrupted compaction left this file.
@@ -61,6 +63,7 @@ impl FindingKind {
             Self::NodeFile => "Kafka's own file",
             Self::OwnFile => "the server's own file",
             Self::LogEnd => "log end",
+            Self::MissingPartition => "missing partition",
             Self::Orphan => "orphan",
             Self::Unfinished => "unfinished compaction",
             Self::Foreign => "foreign file",
@@ -78,10 +81,10 @@ impl FindingKind {
                  them beside it in a file that `ringlog cuts` lists"
             }
             Self::Damage => {
-                "these offsets are lost: a fetch of them gets an error once the server has listed \
-                 them; the records before and after them are served"
+                "these offsets are lost: a fetch of them gets an error; the records before and \
+                 after them are served"
             }
-            Self::Order => "readers may see an offset twice or out of order",
+            Self::Order => "a batch has a damaged base offset, and a fetch of it gets an error",
             Self::Records => "consumers that read this batch fail on it",
             Self::Index => {
                 "lookups by offset in this segment may miss, or read more than they need"
@@ -111,6 +114,7 @@ impl FindingKind {
             Self::LogEnd => {
                 "records that were flushed or shown to readers are missing from the log"
             }
+            Self::MissingPartition => "it stays offline, unless another data directory has it",
             Self::Orphan => "none: the next start removes it",
             Self::Unfinished => "records may be in two files until the next start",
             Self::Foreign => "none on the log; a broker may refuse a directory with foreign files",
@@ -139,13 +143,11 @@ impl FindingKind {
                  not, start the server, then see `ringlog cuts list`"
                     .to_owned()
             }
-            Self::Damage => format!("stop the server and run `ringlog repair {dir}`"),
+            Self::Damage | Self::Order => format!("stop the server and run `ringlog repair {dir}`"),
             Self::Records => {
                 "restore the file from a copy, or let consumers skip these offsets".to_owned()
             }
-            Self::Order => {
-                "look at the batches with `ringlog dump`; restore the file from a copy".to_owned()
-            }
+
             Self::Index | Self::TimeIndex | Self::TxnIndex | Self::Snapshot => {
                 format!("stop the server and run `ringlog index-rebuild {dir}`")
             }
@@ -153,6 +155,9 @@ impl FindingKind {
                 "look for the missing records first: a started server appends at the log's end"
                     .to_owned()
             }
+            Self::MissingPartition => format!(
+                "put its directory back; if it is lost, give it up with `ringlog dirs remove {dir}`"
+            ),
             Self::Epochs | Self::Orphan => {
                 "none: the server repairs this when it starts after an unclean stop".to_owned()
             }

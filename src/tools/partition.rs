@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::source;
+use crate::format::STATE_BYTES_MAX;
 use crate::format::checkpoint::{EpochCache, parse_offsets};
 use crate::format::cut_name::CutFile;
 use crate::format::damage;
@@ -19,9 +20,6 @@ use crate::format::remote::{
     SavedManifest,
 };
 use crate::format::txn_index::CHECKSUMS_FILE;
-
-/// Largest checkpoint or other text file that is read, in bytes.
-const TEXT_BYTES_MAX: u64 = 64 << 20;
 
 pub const CLEAN_MARKER: &str = ".kafka_cleanshutdown";
 pub const EPOCHS: &str = "leader-epoch-checkpoint";
@@ -61,6 +59,7 @@ pub struct Listing {
     /// Lengths of the producer snapshots, by offset.
     pub snapshots: BTreeMap<i64, u64>,
     pub cuts: Vec<ListedCut>,
+    pub guesses: Vec<damage::Provisional>,
     /// Files that were renamed and will soon be deleted, with their lengths.
     pub deleted: Vec<(PathBuf, u64)>,
     /// Unfinished `.cleaned` files of a compaction or index write. The next start removes them.
@@ -118,6 +117,9 @@ impl Listing {
         }
         if damage::Suspect::parse(name).is_some() {
             return;
+        }
+        if let Some(guess) = damage::Provisional::parse(name) {
+            return self.guesses.push(guess);
         }
         if let Some(origin) = CutFile::parse(name) {
             let modified = metadata.modified().ok();
@@ -188,9 +190,9 @@ impl Listing {
 pub fn read_small(path: &Path) -> io::Result<Option<Vec<u8>>> {
     let Some(file) = source::open_optional(path)? else { return Ok(None) };
     let mut bytes = Vec::new();
-    file.take(TEXT_BYTES_MAX + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > TEXT_BYTES_MAX {
-        return Err(io::Error::other(format!("longer than {TEXT_BYTES_MAX} bytes")));
+    file.take(STATE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > STATE_BYTES_MAX {
+        return Err(io::Error::other(format!("longer than {STATE_BYTES_MAX} bytes")));
     }
     Ok(Some(bytes))
 }
@@ -246,7 +248,7 @@ pub struct CheckpointedState {
 impl CheckpointedState {
     /// Reads the data directory above `dir`. Checkpoints that cannot be read count as empty.
     pub fn read(dir: &Path, checkpoints: &mut Checkpoints) -> CheckpointedState {
-        let full = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_path_buf());
+        let full = real_path(dir).unwrap_or_else(|_| dir.to_path_buf());
         let (Some(root), Some(name)) = (full.parent(), full.file_name()) else {
             return CheckpointedState::default();
         };
@@ -273,6 +275,15 @@ pub fn is_data_dir(dir: &Path) -> bool {
     marks.map(|name| dir.join(name)).any(|path| path.is_file())
 }
 
+/// Resolves the path of a partition's directory, but not its link in a data directory.
+pub fn real_path(dir: &Path) -> io::Result<PathBuf> {
+    let whole = std::path::absolute(dir)?;
+    match whole.parent().filter(|parent| is_data_dir(parent)).zip(whole.file_name()) {
+        Some((parent, name)) => Ok(fs::canonicalize(parent)?.join(name)),
+        None => fs::canonicalize(dir),
+    }
+}
+
 /// Returns true if a directory has files that only a partition has.
 fn holds_log(dir: &Path) -> bool {
     let names = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.file_name());
@@ -286,7 +297,7 @@ pub fn partition_dirs(dir: &Path) -> io::Result<Vec<PathBuf>> {
         let entry = entry?;
         let name = entry.file_name();
         let name = name.to_string_lossy();
-        let is_one = PartitionDir::parse(&name).is_ok() && entry.file_type()?.is_dir();
+        let is_one = PartitionDir::parse(&name).is_ok() && entry.path().is_dir();
         if is_one && (!is_of_system(&name) || holds_log(&entry.path())) {
             dirs.push(entry.path());
         }

@@ -15,7 +15,7 @@ use super::source;
 use super::verify;
 use super::walk::{Item, Walk};
 use crate::format::index::{IndexBuilder, IndexLimits};
-use crate::format::name::FileKind;
+use crate::format::name::{FileKind, SegmentFile};
 use crate::format::snapshot;
 use crate::format::txn_index::{self, AbortedTxn};
 
@@ -41,7 +41,11 @@ pub struct Change {
 
 /// Collects the derived files that fail verification.
 #[derive(Default)]
-struct InvalidFiles(BTreeSet<PathBuf>);
+struct InvalidFiles {
+    paths: BTreeSet<PathBuf>,
+    /// The first `.log` with damaged or missing records.
+    damaged: Option<PathBuf>,
+}
 
 impl Reporter for InvalidFiles {
     fn finding(&mut self, finding: Finding) {
@@ -52,20 +56,11 @@ impl Reporter for InvalidFiles {
             FindingKind::Snapshot,
         ];
         if derived.contains(&finding.kind) {
-            self.0.insert(finding.path);
+            self.paths.insert(finding.path);
+        } else if matches!(finding.kind, FindingKind::Damage | FindingKind::Order) {
+            self.damaged.get_or_insert(finding.path);
         }
     }
-
-    fn note(&mut self, _: &Path, _: String) {}
-
-    fn progress(&mut self, _: u64) {}
-}
-
-/// A reporter for a caller that shows neither notes nor progress.
-pub(crate) struct Unreported;
-
-impl Reporter for Unreported {
-    fn finding(&mut self, _: Finding) {}
 
     fn note(&mut self, _: &Path, _: String) {}
 
@@ -80,19 +75,21 @@ pub fn run(
     reporter: &mut dyn Reporter,
 ) -> io::Result<Vec<Change>> {
     let mut invalid = InvalidFiles::default();
-    if !options.all {
-        verify::partition(dir, &mut invalid)?;
-        if invalid.0.is_empty() {
-            return Ok(Vec::new());
-        }
+    verify::partition(dir, &mut invalid)?;
+    if invalid.paths.is_empty() && !options.all {
+        return Ok(Vec::new());
     }
     let listing = Listing::read(dir)?;
+    // What is derived across damage is a guess, and would replace what a repair needs.
+    let damaged = invalid.damaged.and_then(|path| SegmentFile::parse(path.file_name()?.to_str()?));
+    let (flushed_max, valid_max) =
+        (derived_offset_max(&listing)?, damaged.map_or(i64::MAX, |it| it.offset - 1));
     let mut rebuild = Rebuild {
         producers: producers_before(&listing)?,
         listing: &listing,
         options,
-        invalid: invalid.0,
-        offset_max: derived_offset_max(&listing)?,
+        invalid: invalid.paths,
+        offset_max: flushed_max.min(valid_max),
         has_skipped: false,
         changes: Vec::new(),
     };
@@ -113,8 +110,12 @@ pub fn run(
         rebuild.drop_snapshots(end)?;
     }
     if rebuild.has_skipped {
-        let note = "files that would vouch for unflushed records were not written, because a \
-                    crash may have cut segments short. The server's next start rebuilds them";
+        let note = if valid_max < flushed_max {
+            "the files from a damaged segment on were not written: run `ringlog repair` first"
+        } else {
+            "files that would vouch for unflushed records were not written, because a \
+             crash may have cut segments short. The server's next start rebuilds them"
+        };
         reporter.note(dir, note.to_owned());
     }
     let changes = rebuild.changes;
@@ -148,7 +149,7 @@ impl Rebuild<'_> {
     fn segment(&mut self, base: i64, reporter: &mut dyn Reporter) -> io::Result<i64> {
         let mut builder = IndexBuilder::new(base, self.options.limits);
         let (mut offsets, mut times, mut aborted) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut end, mut follows_damage) = (base, false);
+        let mut end = base;
         let stored = self.stored_aborted(base)?;
         let first_base = self.listing.segments.keys().next().copied().unwrap_or(base);
         let mut walk = Walk::new(source::open(self.listing.path(base, FileKind::Log))?)?;
@@ -160,18 +161,14 @@ impl Rebuild<'_> {
                 && batch.header.base_offset >= end
             {
                 let header = &batch.header;
-                // Only the old file knows of markers that damage hides.
-                if std::mem::take(&mut follows_damage) {
-                    let hidden = stored.range(end..header.base_offset);
-                    aborted.extend(hidden.flat_map(|(_, txn)| txn.encode()));
-                }
+
                 end = header.next_offset();
                 let (last, max) = (header.last_offset(), header.max_timestamp);
                 if let Some((entry, time)) = builder.on_batch(batch.pos, last, max) {
                     offsets.extend(entry.encode());
                     times.extend(time.into_iter().flat_map(|time| time.encode()));
                 }
-                // Without a snapshot, the same holds for a transaction's evicted records.
+                // Without a snapshot, only the old file knows of a transaction's evicted records.
                 let older = stored.get(&last).copied().filter(|txn| {
                     (0..first_base).contains(&txn.first_offset)
                         && txn.producer_id == header.producer_id
@@ -182,15 +179,10 @@ impl Rebuild<'_> {
                 if let Some(txn) = whole.or(older).or(found) {
                     aborted.extend(txn.encode());
                 }
-            } else {
-                follows_damage = true;
             }
             reporter.progress(walk.pos() - from);
         }
-        let next_base = self.listing.segments.range(base..).nth(1).map(|(next, _)| *next);
-        if let Some(next) = next_base.filter(|next| follows_damage && *next > end) {
-            aborted.extend(stored.range(end..next).flat_map(|(_, txn)| txn.encode()));
-        }
+
         times.extend(builder.close().into_iter().flat_map(|time| time.encode()));
         self.put(base, FileKind::OffsetIndex, Some(offsets))?;
         self.put(base, FileKind::TimeIndex, Some(times))?;

@@ -59,6 +59,7 @@ impl ModelStore {
         self.uploads += 1;
         self.objects.insert(UploadId(self.uploads), bytes);
         RemoteSegment {
+            aborted_crc: 0,
             upload: UploadId(self.uploads),
             base: segment.base,
             end: segment.end,

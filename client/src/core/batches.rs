@@ -92,6 +92,10 @@ impl Decoder {
                 *rest = bytes.get(found.pos..).unwrap_or_default();
                 return done;
             }
+            if let Some(what) = overlap(&found, bytes) {
+                done.fault = Some(BadBatch { what, next: None });
+                return done;
+            }
             if found.header.next_offset() > done.position || is_unnumbered(&found.header) {
                 let header = &found.header;
                 let has_records = !header.is_control() && !left_out(header);
@@ -139,6 +143,16 @@ impl Decoder {
         }
         Ok(())
     }
+}
+
+/// Describes a batch whose successor in `bytes` goes back. No CRC covers a base offset, so either of
+/// the two may be damaged.
+fn overlap(found: &BatchRef<'_>, bytes: &[u8]) -> Option<String> {
+    let next = stored::parse_header(bytes.get(found.pos + found.bytes.len()..)?).ok()?;
+    let (base, last) = (next.base_offset, found.header.last_offset());
+    let is_numbered = !is_unnumbered(&found.header) && !is_unnumbered(&next);
+    (is_numbered && base <= last)
+        .then(|| format!("a batch ends at offset {last}, but the next one begins at {base}"))
 }
 
 /// Describes a batch with offsets beyond the log end. Its CRC may still match, because it does not

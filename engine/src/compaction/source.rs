@@ -1,4 +1,4 @@
-//! Reads the batches of a closed segment in order and verifies their CRCs.
+//! Reads the batches of a closed segment in order, and verifies their CRCs and that order.
 
 use std::path::{Path, PathBuf};
 
@@ -27,6 +27,8 @@ pub(super) struct SegmentReader {
     consumed: usize,
     /// Batches are read whole, so a larger one is an error.
     batch_bytes_max: usize,
+    /// The offset after the last batch.
+    next_offset: i64,
 }
 
 impl SegmentReader {
@@ -47,6 +49,7 @@ impl SegmentReader {
             window: Vec::new(),
             consumed: 0,
             batch_bytes_max,
+            next_offset: base,
         })
     }
 
@@ -78,6 +81,11 @@ impl SegmentReader {
                 Err(fault) => return Err(self.damaged(&fault)),
             }
         };
+        // No CRC covers the base offset, and a pass would keep the wrong record of a key.
+        if header.base_offset < self.next_offset {
+            return Err(self.damaged(&"its offsets overlap those before it"));
+        }
+        self.next_offset = header.next_offset();
         let from = self.consumed;
         self.consumed += header.total_len();
         Ok(Some((header, self.window.get(from..self.consumed).unwrap_or_default())))

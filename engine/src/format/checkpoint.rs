@@ -128,6 +128,12 @@ pub struct EpochCache {
     entries: Vec<EpochStart>,
 }
 
+/// The epoch that these entries give to `offset`.
+pub fn epoch_at(entries: &[EpochStart], offset: i64) -> Option<i32> {
+    let above = entries.partition_point(|entry| entry.start_offset <= offset);
+    Some(entries.get(above.checked_sub(1)?)?.epoch)
+}
+
 impl EpochCache {
     pub fn new() -> EpochCache {
         EpochCache::default()

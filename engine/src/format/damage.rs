@@ -9,7 +9,8 @@
 //! <base> <pos> <end pos> <first> <next> <reason>     one row for each damaged part
 //! ```
 //!
-//! The reason is a name of [`CutReason`]. A missing segment has no row.
+//! The reason is a name of [`CutReason`]. A row without bytes stands for records that are missing at
+//! the end of its file.
 
 use std::fmt::Write;
 use std::ops::Range;
@@ -36,7 +37,7 @@ pub struct DamageRow {
     pub reason: CutReason,
 }
 
-/// Parses the file. Rows with an empty byte range or inconsistent offsets are errors.
+/// Parses the file. Rows without bytes and offsets, or with inconsistent ones, are errors.
 pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
     parse_rows(bytes, "base, position, end, first offset, next offset and reason", |line| {
         let [base, pos, end_pos, first, next, reason] = columns(line)?;
@@ -48,8 +49,9 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<DamageRow>, TextError> {
             next: next.parse().ok()?,
             reason: CutReason::parse(reason)?,
         };
-        let sound = row.base >= 0 && row.base <= row.first && row.first <= row.next;
-        (sound && row.pos < row.end_pos).then_some(row)
+        let is_ordered = row.base >= 0 && row.base <= row.first && row.first <= row.next;
+        let is_empty = row.pos == row.end_pos && row.first == row.next;
+        (is_ordered && row.pos <= row.end_pos && !is_empty).then_some(row)
     })
 }
 
@@ -60,6 +62,28 @@ pub fn render(rows: &[DamageRow]) -> String {
         let _ = writeln!(text, "{base} {pos} {end_pos} {first} {next} {reason}");
     }
     text
+}
+
+/// Says that the producer snapshots and transaction indexes from `until` on are guesses: recovery
+/// has made them without the damaged batches that end there. It is the empty file
+/// `provisional-<undecided>-<until>`, which is durable before any of them.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Provisional {
+    pub until: i64,
+    /// The first offset of the oldest transaction whose marker the damage may hide, or `until`.
+    pub undecided: i64,
+}
+
+impl Provisional {
+    pub fn parse(name: &str) -> Option<Provisional> {
+        let (undecided, until) = name.strip_prefix("provisional-")?.split_once('-')?;
+        let found = Provisional { until: until.parse().ok()?, undecided: undecided.parse().ok()? };
+        (found.undecided <= found.until && found.file_name() == name).then_some(found)
+    }
+
+    pub fn file_name(self) -> String {
+        format!("provisional-{}-{}", self.undecided, self.until)
+    }
 }
 
 /// Bytes of a segment in which a reader has met damage. The server reads them itself, and lists

@@ -83,6 +83,13 @@ pub fn time_entries(bytes: &[u8]) -> impl DoubleEndedIterator<Item = TimeEntry> 
     bytes.as_chunks().0.iter().map(|entry| TimeEntry::decode(*entry))
 }
 
+/// Splits an offset index into the entries of the batches before `pos`, and the others.
+pub fn split_at_pos(bytes: &[u8], pos: u64) -> (&[u8], &[u8]) {
+    let (entries, _) = bytes.as_chunks::<OFFSET_ENTRY_LEN>();
+    let before = entries.partition_point(|entry| u64::from(OffsetEntry::decode(*entry).pos) < pos);
+    bytes.split_at(before * OFFSET_ENTRY_LEN)
+}
+
 /// Finds the entry with the greatest offset at or below `relative_offset`. None means that a scan
 /// must begin at position 0.
 pub fn floor_offset(entries: &[u8], relative_offset: u32) -> Option<OffsetEntry> {

@@ -11,6 +11,7 @@ pub use ringlog_wire::format::{
     batch, builder, checksum, codec, record, reencode, sequence, stored, unpack, validate, varint,
 };
 
+pub mod batch_check;
 pub mod checkpoint;
 pub(crate) mod crc_combine;
 pub mod cut_name;
@@ -26,6 +27,10 @@ pub mod random;
 pub mod remote;
 pub mod snapshot;
 pub mod txn_index;
+
+/// The size up to which a producer snapshot, a `.txnindex` or a log's list of epochs or damage is
+/// read. No limit of the server lets one of them grow that large.
+pub const STATE_BYTES_MAX: usize = 1 << 30;
 
 /// Removes the first `N` bytes from `bytes` and returns them.
 fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {

@@ -136,6 +136,11 @@ pub trait Io: HostCalls {
         sys::delayed_extent(self.socket_fd(file)?, from)
     }
 
+    /// True if an open file has lost its last name (fstat(2)). Never blocks.
+    fn is_unlinked(&self, file: FileId) -> bool {
+        self.socket_fd(file).is_some_and(sys::is_unlinked)
+    }
+
     /// Turns the kernel's read-ahead off for an open file (`POSIX_FADV_RANDOM`). It reads into
     /// large folios, and one bad sector makes a whole folio unreadable.
     fn advise_random(&self, file: FileId) {

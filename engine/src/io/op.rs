@@ -51,6 +51,12 @@ pub enum WriteHow {
     Ahead,
 }
 
+/// Looks at the bytes that an [`Op::ReadAhead`] has loaded, without a copy.
+pub trait LoadVisitor: fmt::Debug + Send + Sync {
+    /// Takes the bytes from the op's position on. Those that were lost meanwhile read as zeros.
+    fn visit(&self, bytes: &[u8]);
+}
+
 /// One request to the kernel. It owns its buffers and is returned in [`Completion`]. An arrow below
 /// names the [`Outcome`] of a success.
 #[derive(Debug)]
@@ -121,10 +127,12 @@ pub enum Op {
         into: Window,
     },
     /// Reads a range into the page cache -> `Nothing`. It is a hint: a success promises nothing.
+    /// The `visitor` may then see the bytes, on the thread that has waited for them.
     ReadAhead {
         file: FileId,
         pos: u64,
         len: u32,
+        visitor: Option<Arc<dyn LoadVisitor>>,
     },
     /// Writes the rest of `bufs` at `pos` -> `Bytes`, possibly short.
     Write {
@@ -279,7 +287,9 @@ pub enum Outcome {
 pub struct DirEntry {
     /// The name of the entry. Bytes that are not UTF-8 are replaced by U+FFFD.
     pub name: String,
+    /// False for a symbolic link, whatever it leads to.
     pub is_dir: bool,
+    pub is_link: bool,
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -315,6 +325,8 @@ impl Errno {
     pub const EAGAIN: Errno = Errno(libc::EAGAIN);
     pub const EIO: Errno = Errno(libc::EIO);
     pub const EBADF: Errno = Errno(libc::EBADF);
+    /// "Bad message": bytes were read, but are not valid.
+    pub const EBADMSG: Errno = Errno(libc::EBADMSG);
     pub const ENOENT: Errno = Errno(libc::ENOENT);
     pub const EEXIST: Errno = Errno(libc::EEXIST);
     pub const ENOSPC: Errno = Errno(libc::ENOSPC);

@@ -524,6 +524,10 @@ pub(crate) fn file_len(fd: RawFd) -> Result<u64, Errno> {
     fs::fstat(borrow(fd)).map(|stat| stat.st_size as u64).map_err(errno_of)
 }
 
+pub(crate) fn is_unlinked(fd: RawFd) -> bool {
+    fs::fstat(borrow(fd)).is_ok_and(|stat| stat.st_nlink == 0)
+}
+
 /// Closes a descriptor and returns the error of close(2). The descriptor is closed either way.
 pub(crate) fn close(fd: OwnedFd) -> Result<(), Errno> {
     use std::os::fd::IntoRawFd;

@@ -3,11 +3,13 @@
 
 use std::ops::Range;
 
+use crate::format::batch::BatchHeader;
 use crate::format::cut_name::CutReason;
 use crate::format::damage::DamageRow;
+use crate::format::marker::MARKER_LEN;
 use crate::types::Offset;
 
-/// A damaged byte range, found by recovery or by a reader.
+/// A damaged byte range. It is empty if it stands for records that are missing at a file's end.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     pub pos: u64,
@@ -26,6 +28,20 @@ impl Damage {
         self.reason == CutReason::Unreadable
     }
 
+    /// Returns true if the file ends within the range, so that it may have had more bytes.
+    pub fn is_cut_short(&self) -> bool {
+        matches!(self.reason, CutReason::Missing | CutReason::Short)
+    }
+
+    /// Returns false if the range had no transaction marker. `header` is what it begins with now.
+    pub(super) fn may_hide_marker(&self, header: Option<&BatchHeader>) -> bool {
+        let offsets = self.next.since(self.first);
+        let counts = header.map(|it| [it.next_offset() - it.base_offset, it.records_count.into()]);
+        let is_one_batch = offsets == 1 || counts.is_some_and(|counts| counts.contains(&offsets));
+        let has_other_size = self.end_pos - self.pos != MARKER_LEN as u64 && !self.is_cut_short();
+        offsets > 0 && !(is_one_batch && has_other_size)
+    }
+
     pub(super) fn overlaps(&self, bytes: &Range<u64>) -> bool {
         self.pos < bytes.end && bytes.start < self.end_pos
     }
@@ -36,40 +52,35 @@ impl Damage {
 pub(super) struct SegmentDamage {
     /// The damaged ranges, ordered by position.
     ranges: Vec<Damage>,
-    /// The offset range of a missing segment between this one and the next.
-    missing_after: Option<(Offset, Offset)>,
+
     /// The index has misled a lookup, and that was logged.
     is_index_corrupt: bool,
 }
 
 impl SegmentDamage {
-    pub fn new(ranges: Vec<Damage>, missing_after: Option<(Offset, Offset)>) -> SegmentDamage {
-        SegmentDamage { ranges, missing_after, is_index_corrupt: false }
+    pub fn new(ranges: Vec<Damage>) -> SegmentDamage {
+        SegmentDamage { ranges, is_index_corrupt: false }
     }
 
     pub fn ranges(&self) -> &[Damage] {
         &self.ranges
     }
 
-    pub fn missing_after(&self) -> Option<(Offset, Offset)> {
-        self.missing_after
-    }
-
-    /// The first offset of each lost range, including a missing segment after this one.
-    pub fn first_offsets(&self) -> impl Iterator<Item = Offset> {
-        let damaged = self.ranges.iter().map(|damage| damage.first);
-        damaged.chain(self.missing_after.map(|(first, _)| first))
+    /// The records that are missing behind the end of the file.
+    pub fn missing_tail(&self) -> Option<Damage> {
+        self.ranges.last().copied().filter(|damage| damage.pos == damage.end_pos)
     }
 
     /// The damaged range that holds the byte at `pos`.
     pub fn at(&self, pos: u64) -> Option<Damage> {
-        self.ranges.iter().find(|damage| (damage.pos..damage.end_pos).contains(&pos)).copied()
+        let at = self.ranges.partition_point(|damage| damage.end_pos <= pos);
+        self.ranges.get(at).filter(|damage| damage.pos <= pos).copied()
     }
 
     /// The start of the first damaged range after `pos`, or `end` if that is closer.
     pub fn next_or(&self, pos: u64, end: u64) -> u64 {
-        let next = self.ranges.iter().map(|damage| damage.pos).find(|next| *next > pos);
-        next.map_or(end, |next| next.min(end))
+        let next = self.ranges.get(self.ranges.partition_point(|damage| damage.pos <= pos));
+        next.map_or(end, |next| next.pos.min(end))
     }
 
     /// Adds a range. Returns false if it overlaps a known one.
@@ -138,7 +149,7 @@ mod tests {
             Damage { pos: bytes.start, end_pos: bytes.end, first, next, reason }
         };
         let corrupt = range(300..400, CutReason::Checksum);
-        let mut known = SegmentDamage::new(vec![corrupt], None);
+        let mut known = SegmentDamage::new(vec![corrupt]);
         known.replace(&(0..900), &[range(0..900, CutReason::Unreadable)]);
         known.replace(&(0..900), &[corrupt]);
         assert_eq!(known.ranges(), [corrupt]);

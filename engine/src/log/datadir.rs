@@ -196,10 +196,12 @@ impl DataDir {
         // Detects two directories for one partition, such as `t-1` and `t-01`.
         let mut current: BTreeMap<(String, i32), usize> = BTreeMap::new();
         for entry in entries {
-            if !entry.is_dir || entry.name == REMOTE_CACHE_DIR || entry.name == journal::DIR_NAME {
+            let path = self.path.join(&entry.name);
+            let is_dir =
+                entry.is_dir || entry.is_link && is_linked_partition(fs, &path, &entry.name);
+            if !is_dir || entry.name == REMOTE_CACHE_DIR || entry.name == journal::DIR_NAME {
                 continue;
             }
-            let path = self.path.join(&entry.name);
             let dir = match PartitionDir::parse(&entry.name) {
                 Ok(dir) => dir,
                 Err(_) if is_of_system(&entry.name) || entry.name.starts_with(FENCED_PREFIX) => {
@@ -386,6 +388,18 @@ fn advice(what: &str, path: &Path, errno: Errno) -> String {
         ),
         _ => String::new(),
     }
+}
+
+/// Returns true if a symbolic link stands for a partition's directory, as a Kafka broker allows.
+fn is_linked_partition<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, name: &str) -> bool {
+    let warn = |errno: &Errno| {
+        let path = path.display();
+        tracing::warn!(
+            "{path} is not served: its symbolic link leads nowhere ({errno}). Mount that drive, and restart"
+        );
+    };
+    PartitionDir::parse(name).is_ok()
+        && fs.stat(path).inspect_err(warn).is_ok_and(|stat| stat.is_dir)
 }
 
 /// Returns true if `dir` holds a partition's files, and false also if it cannot be listed.

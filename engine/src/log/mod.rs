@@ -25,6 +25,7 @@
 //! | which segments are evicted to the object store | `remote/`, `retention/evict.rs` |
 //! | index files and producer snapshots of rolled segments | `seal/` |
 //! | how a fetch finds its bytes | `lookup/` |
+//! | which bytes are checked before they are served | `unchecked.rs`, `partition/checked.rs` |
 //! | the response to a full disk or a failed write | `health.rs`, `partition/rollback.rs` |
 //! | the list of segments, and their indexes in memory | `segments/` |
 //! | when the cleaner may swap segments | `swap_gate.rs` |
@@ -58,6 +59,7 @@ mod seal;
 mod segments;
 mod shared_file;
 mod swap_gate;
+mod unchecked;
 mod write;
 
 pub use acks::{AckTimes, LogAck, Waiter};
@@ -79,7 +81,7 @@ pub use lookup::reader::LookupStep;
 pub use lookup::record_search::TimeMatch;
 pub(crate) use lookup::record_search::{DECODED_BYTES_MIN, RecordSearch, SearchResult};
 pub use op_sink::{LocalTag, OpSink};
-pub(crate) use partition::RouteCounts;
+pub(crate) use partition::{CheckNeed, LoadCheck, RouteCounts};
 pub use partition::{ClosedSegments, LogCounters, Partition, Staged};
 pub use partition::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
 pub use partition::{CopyState, LocalSegment};
@@ -91,9 +93,7 @@ pub use recovery::{
     DamagedFile, Fault, LastLeader, OpenError, OpenParams, OpenReport, RecoveryCut, Visibility,
     open,
 };
-pub use recovery::{
-    DetachedLog, JournaledRange, extend_epoch, overwrites_other_batch, store_with_evicted,
-};
+pub use recovery::{DetachedLog, JournaledRange, overwrites_other_batch, store_with_evicted};
 pub use remote::AppendRefusal;
 pub use retention::DeleteRecordsError;
 pub use retention::epochs::DivergingEpoch;

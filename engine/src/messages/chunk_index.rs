@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::format::batch_check::{BatchCheck, CheckScope};
 use crate::format::stored;
 
 /// All batches of a span start within this many bytes, so one read yields their headers.
@@ -18,6 +19,7 @@ struct SpanEntry {
 
 #[derive(Debug)]
 pub struct ChunkIndex {
+    first_offset: i64,
     spans: Box<[SpanEntry]>,
 }
 
@@ -32,7 +34,7 @@ impl ChunkIndex {
             let pos = end_pos;
             end_pos += batch.bytes.len() as u64;
             match spans.last_mut() {
-                Some(last) if end_offset <= last.end_offset => return None,
+                Some(last) if batch.header.base_offset < last.end_offset => return None,
                 Some(last) if pos - span_pos < SPAN_BYTES => {
                     let max_timestamp = max_timestamp.max(last.max_timestamp);
                     *last = SpanEntry { end_pos, end_offset, max_timestamp };
@@ -43,7 +45,19 @@ impl ChunkIndex {
                 }
             }
         }
-        (end_pos == chunk.len() as u64).then(|| ChunkIndex { spans: spans.into() })
+        let first_offset = stored::parse_header(chunk).map_or(0, |header| header.base_offset);
+        (end_pos == chunk.len() as u64).then(|| ChunkIndex { first_offset, spans: spans.into() })
+    }
+
+    /// The check of the spans that have some of these bytes. A reader has passed the batches of
+    /// the first one by their headers alone.
+    pub(crate) fn check(&self, bytes: Range<u64>) -> BatchCheck {
+        let before =
+            self.spans[..self.spans.partition_point(|it| it.end_pos <= bytes.start)].last();
+        let (pos, next) = before.map_or((0, self.first_offset), |it| (it.end_pos, it.end_offset));
+        let last = self.spans[self.spans.partition_point(|span| span.end_pos < bytes.end)];
+        let (bytes, end_pos, end) = (pos..last.end_pos, last.end_pos, last.end_offset);
+        BatchCheck::new(CheckScope { bytes, next: Some(next), end_pos, end, epochs: Vec::new() })
     }
 
     /// An upper bound on the memory of the index of a chunk of this size.

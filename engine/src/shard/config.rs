@@ -22,6 +22,8 @@ pub struct FetchConfig {
     /// The send path for all responses (`--fetch-path`). `None` chooses one for each response.
     pub forced_path: Option<SendPath>,
     pub cold_reads: ColdReads,
+    /// Batches from the drive are served without a check (`--check-reads off`).
+    pub is_unchecked: bool,
 }
 
 /// All settings of a shard.

@@ -14,7 +14,7 @@ use crate::format::{snapshot, txn_index};
 use crate::tools::source;
 
 /// No valid file of these kinds is larger.
-const FILE_BYTES_MAX: u64 = 64 << 20;
+const FILE_BYTES_MAX: u64 = crate::format::STATE_BYTES_MAX as u64;
 
 /// Prints a file and returns its faults.
 pub fn print(

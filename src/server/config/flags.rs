@@ -49,6 +49,16 @@ pub enum ValidateFlag {
     Records,
 }
 
+/// The switch for the check of batches that come from the drive.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckReadsFlag {
+    /// Check the CRC, the offsets and the leader epoch
+    On,
+    /// Serve damaged batches as they are, as Kafka does; only for experiments
+    Off,
+}
+
 /// The switch for the I/O methods that are chosen by measurements.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -285,6 +295,8 @@ flags! {
     /// Page cache policy for fetches of old, uncached records; no effect with --io direct
     /// [default: cached]
     cold_reads: ColdReadsFlag, "RINGLOG_COLD_READS" [];
+    /// Check each batch that a fetch reads from the drive before it is sent [default: on]
+    check_reads: CheckReadsFlag, "RINGLOG_CHECK_READS" [];
     /// Choose I/O methods by measuring them at run time [default: on]
     autotune: AutotuneFlag, "RINGLOG_AUTOTUNE" [];
     /// Measure the journal's commits again, ignoring cached results

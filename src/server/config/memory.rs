@@ -216,9 +216,12 @@ fn shard_limits(flags: &Flags, buffers: &Buffers, limit_bytes: u64, per_shard: u
         decoded_bytes_max: (per_shard / 64) as usize,
         socket_bytes: (limit_bytes < SMALL_LIMIT_BYTES).then_some((per_shard / 32) as usize),
         index_bytes_max: (per_shard / 32) as usize,
-        producers_max: (per_shard / 32 / PRODUCER_BYTES) as usize,
+        producers_max: (per_shard / 32 / PRODUCER_BYTES).min(PRODUCERS_MAX) as usize,
     }
 }
+
+/// The snapshot of this many producers is within `STATE_BYTES_MAX`, so a start can read it.
+const PRODUCERS_MAX: u64 = 1 << 24;
 
 /// A shard's peak memory, excluding connections and partitions.
 fn shard_peak_bytes(shard: &ShardLimits, pool_bytes: u64, decompressed_bytes: u64) -> u64 {

@@ -44,7 +44,8 @@ use units::{ByteSize, TimeSpan};
 pub(crate) use advertised::{AdvertisedAddress, shard_ports};
 pub use file::Sources;
 pub use flags::{
-    AutotuneFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, TopicDefault, ValidateFlag,
+    AutotuneFlag, CheckReadsFlag, ColdReadsFlag, EngineFlag, Flags, LoginFlag, TopicDefault,
+    ValidateFlag,
 };
 pub use kafka::KafkaConfig;
 pub(crate) use memory::MemoryBudget;
@@ -83,6 +84,7 @@ pub struct ServerConfig {
     pub storage: Storage,
     pub fetch_path: FetchPathFlag,
     pub cold_reads: ColdReadsFlag,
+    pub check_reads: CheckReadsFlag,
     pub autotune: AutotuneFlag,
     pub recalibrate: bool,
     pub write_path: WritePathFlag,
@@ -389,6 +391,7 @@ impl ServerConfig {
             storage: Storage::default(),
             fetch_path: flags.fetch_path.unwrap_or(FetchPathFlag::Auto),
             cold_reads: flags.cold_reads.unwrap_or(ColdReadsFlag::Cached),
+            check_reads: flags.check_reads.unwrap_or(CheckReadsFlag::On),
             autotune: flags.autotune.unwrap_or(AutotuneFlag::On),
             recalibrate: flags.recalibrate.unwrap_or(false),
             write_path: flags.write_path.unwrap_or(WritePathFlag::Auto),

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::DirResult;
 use super::arrival_name::Arrival;
 use super::checkpoint_rows::{CheckpointRows, has_copy};
+use super::{DirResult, PartitionName};
 use crate::format::identity::{
     MetaProperties, parse_partition_metadata, render_partition_metadata,
 };
@@ -41,6 +41,9 @@ pub struct FoundPartition {
 }
 
 impl FoundPartition {
+    fn name(&self) -> PartitionName<'_> {
+        (&self.topic, self.index)
+    }
     /// Returns true if startup removes the partition. `deleted` are the ids of deleted topics.
     pub(super) fn is_removable(&self, deleted: &HashSet<Uuid>) -> bool {
         match &self.topic_id {
@@ -71,7 +74,7 @@ pub struct LogStart {
 }
 
 /// The state that a data directory has recorded for one partition. The default is an empty record.
-#[derive(Default)]
+#[derive(Copy, Clone, Default)]
 pub(super) struct PartitionRecord {
     /// Indexed like [`Checkpoint::ALL`].
     offsets: [Option<Offset>; 4],
@@ -92,6 +95,7 @@ pub struct LoadedDir {
     dir: DataDir,
     id: Uuid,
     was_clean: bool,
+    /// In the order of their names.
     partitions: Vec<FoundPartition>,
     /// Directories of deleted partitions that await removal.
     leftovers: Vec<PathBuf>,
@@ -152,6 +156,7 @@ impl LoadedDir {
                 }
             }
         }
+        self.partitions.sort_unstable_by(|one, other| one.name().cmp(&other.name()));
         if !others.is_empty() {
             let names: Vec<_> = others.iter().map(|path| path.display().to_string()).collect();
             tracing::warn!(
@@ -173,6 +178,10 @@ impl LoadedDir {
             rows.is_written &= rows.offsets.len() == before;
         }
         has_dropped
+    }
+
+    pub(super) fn drop_rows(&mut self, topic: &str, index: u32) {
+        self.rows.iter_mut().for_each(|rows| rows.remove(&key(topic, index)));
     }
 
     /// Returns what this directory has recorded about a partition.
@@ -262,11 +271,13 @@ impl LoadedDir {
     /// Returns true if it has this partition, unless that is unfinished or belongs to a topic with
     /// another id.
     pub(super) fn holds(&self, topic: &str, id: Uuid, index: u32) -> bool {
-        self.partitions.iter().any(|found| {
-            (found.topic.as_str(), found.index) == (topic, index)
-                && !found.is_unfinished
-                && !matches!(found.topic_id, Ok(Some(own)) if own != id)
-        })
+        let found = self.position(topic, index).map(|at| &self.partitions[at]);
+        found
+            .is_ok_and(|it| !it.is_unfinished && !matches!(it.topic_id, Ok(Some(own)) if own != id))
+    }
+
+    fn position(&self, topic: &str, index: u32) -> Result<usize, usize> {
+        self.partitions.binary_search_by(|found| found.name().cmp(&(topic, index)))
     }
 
     pub(super) fn has_arrivals(&self) -> bool {
@@ -277,7 +288,7 @@ impl LoadedDir {
         std::mem::take(&mut self.arrivals)
     }
 
-    /// Durably gives a copy its final name as a partition of `topic`, or else discards it.
+    /// Gives a copy its final name as a partition of `topic`, or else discards it. The caller syncs.
     pub(super) fn end_arrival<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,
@@ -286,8 +297,8 @@ impl LoadedDir {
     ) -> DirResult {
         if let Some(topic) = topic {
             // An earlier topic of this name may have left its partition here.
-            let is_namesake = |it: &FoundPartition| (it.topic.as_str(), it.index) == (topic, index);
-            if let Some(at) = self.partitions.iter().position(is_namesake) {
+            let position = self.position(topic, index);
+            if let Ok(at) = position {
                 let old = self.log_dir(topic, index);
                 let name =
                     marked_dir_name(topic, index as i32, random_id().as_u128(), DirState::Stray);
@@ -296,10 +307,16 @@ impl LoadedDir {
             }
             fs.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;
             let (topic, topic_id) = (topic.to_owned(), Ok(Some(topic_id)));
-            self.partitions.push(FoundPartition { topic, index, topic_id, is_unfinished: false });
+            let (Ok(at) | Err(at)) = position;
+            self.partitions
+                .insert(at, FoundPartition { topic, index, topic_id, is_unfinished: false });
         } else {
             self.leftovers.push(self.dir.set_aside(fs, "unmoved", index as i32, &path)?);
         }
+        Ok(())
+    }
+
+    pub(super) fn sync<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         self.dir.sync(fs)
     }
 
@@ -400,8 +417,7 @@ impl LoadedDir {
             Err(DataDirError::Io { errno: Errno::ENOENT, .. }) => None,
             Err(error) => return Err(error),
         };
-        let key = key(topic, index);
-        self.rows.iter_mut().for_each(|rows| rows.remove(&key));
+        self.drop_rows(topic, index);
         Ok(aside)
     }
 
@@ -445,6 +461,12 @@ impl LoadedDir {
     pub(super) fn write_changed<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         let mut all = self.rows.iter_mut().zip(Checkpoint::ALL);
         all.try_for_each(|(rows, which)| rows.write_if_changed(fs, &self.dir, which))
+    }
+
+    /// Writes the changed rows for a command. If they need a recovery, the next start makes one.
+    pub(super) fn write_rows<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
+        self.write_changed(fs)?;
+        if self.was_clean { Ok(()) } else { self.dir.take_clean_marker(fs).map(drop) }
     }
 
     /// Tests that the directory is writable by rewriting a checkpoint. `ENOSPC` is not an error.

@@ -36,6 +36,7 @@ pub(super) use creation::{CreationSyncs, NewPartition, syncfs_pays};
 pub(super) use journal_replay::{ReplayThreads, ReplayedJournal};
 pub(crate) use loaded_dir::{CheckpointRow, FoundPartition, LoadedDir, LogStart};
 pub(super) use removal::Removals;
+pub(crate) use topic_list::read_stopped_topics;
 
 pub type DirResult<T = ()> = Result<T, DataDirError>;
 /// An I/O error and the directory in which it occurred.
@@ -86,6 +87,8 @@ pub struct DataDirs {
     placement: HashMap<String, BTreeMap<u32, usize>>,
     /// The partitions that were moved since the last run, each with its old directory's number.
     moves: HashMap<(String, u32), u16>,
+    /// Those whose old directory is not online, each with the reason why it is not served.
+    stranded: Unservable,
     /// The latest error that took a directory offline after it was opened.
     last_failure: Option<String>,
 }
@@ -170,6 +173,9 @@ impl DataDirs {
 
     /// Explains why a partition is in no directory, and what to do.
     pub fn why_missing(&self, file: &TopicFile, topic: &StoredTopic, index: u32) -> String {
+        if let Some(why) = self.stranded.get(&(topic.name.clone(), index)) {
+            return why.clone();
+        }
         let Some(known) = file.place_of(topic, index) else {
             let why = "it is in no data directory. If another broker or disk has it, copy its \
                        directory here and restart. If it is lost, see `ringlog dirs remove --help`";

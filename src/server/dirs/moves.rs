@@ -20,27 +20,27 @@ struct MovedPartition {
 
 impl DataDirs {
     /// Copies the rows of moved partitions to their new directories. The old ones keep them for one
-    /// more run, so a crash cannot lose them.
-    pub(super) fn follow_moves(&mut self, file: &mut TopicFile) {
+    /// more run, so a crash cannot lose them. A partition stays offline while its rows are.
+    pub(super) fn follow_moves(&mut self, file: &TopicFile) {
         for MovedPartition { topic, index, from, to } in self.find_moves(file) {
             let source = self.online_by_number(from).and_then(|from| self.online(from));
             let record = source.map(|source| source.record_of(&topic, index));
             let Some(dir) = self.dirs[to].online_mut() else { continue };
             if let (None, Some(source)) = (&record, file.directory(from)) {
-                tracing::warn!(
-                    "{} was moved from {}, which is not online. That directory has its log start \
-                     offset, so deleted records may reappear, and after a crash its journal may \
-                     have acked records. To keep both, stop the server before the next append, \
-                     move the partition back, and start with that directory",
-                    dir.log_dir(&topic, index).display(),
-                    source.path.display()
+                let (path, source) = (dir.log_dir(&topic, index), source.path.display());
+                let why = format!(
+                    "{} was moved from {source}, which is not online. That directory has its log \
+                     start offset, and after a crash its last acked records: start with it once, \
+                     or give both up with `ringlog dirs remove {source}`",
+                    path.display()
                 );
-                // Consumers may have seen those records, so the log needs a new leader epoch.
-                let position = file.position(&topic);
-                file.topics[position].shows_durable = false;
+                self.placement.entry(topic.clone()).or_default().remove(&index);
+                self.dirs[to].partition_count -= 1;
+                self.stranded.insert((topic, index), why);
+                continue;
             }
             if file.deleted.iter().any(|deleted| deleted.name == topic) {
-                dir.retain_rows(|name, other| (name, other) != (&topic, index));
+                dir.drop_rows(&topic, index);
             }
             dir.take_over(&topic, index, record.unwrap_or_default());
             self.moves.insert((topic, index), from);

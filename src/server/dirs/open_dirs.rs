@@ -36,6 +36,8 @@ pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockEr
 
 type OpenResult<T = ()> = Result<T, ControlError>;
 
+pub(super) const GIVEN_UP: &str = "`ringlog dirs remove` has given this drive up, so its records are outdated. Mount the drive that has replaced it, leave its --data-dir out, or empty it and add it as a new one";
+
 /// The result of reading a directory's `meta.properties`.
 enum MetaState {
     New,
@@ -112,8 +114,9 @@ impl DataDirs {
         {
             file = promoted;
         }
-        let (dirs, placement, moves, last_failure) = Default::default();
-        let mut data_dirs = DataDirs { dirs, cluster_id, node_id, placement, moves, last_failure };
+        let (dirs, placement, moves, stranded, last_failure) = Default::default();
+        let mut data_dirs =
+            DataDirs { dirs, cluster_id, node_id, placement, moves, stranded, last_failure };
         for candidate in found {
             let dir = data_dirs.read(fs, candidate, &mut file)?;
             data_dirs.dirs.push(dir);
@@ -122,7 +125,7 @@ impl DataDirs {
         let mut online = Vec::from_iter(data_dirs.dirs.iter_mut().filter_map(Dir::online_mut));
         arrivals::settle(fs, &mut online, &file).map_err(|error| path_error(first, error))?;
         data_dirs.index_partitions(&deleted)?;
-        data_dirs.follow_moves(&mut file);
+        data_dirs.follow_moves(&file);
         data_dirs.drop_stale_rows(&file);
         data_dirs.prepare(fs, &deleted)?;
         for name in [ACCESS_FILE, OWNER_FILE] {
@@ -142,6 +145,7 @@ impl DataDirs {
         let Candidate { path, lock, meta_state } = candidate;
         let read = match meta_state {
             MetaState::Failed(why) => Err(why),
+            MetaState::Known(meta) if file.has_given_up(meta.directory_id) => Err(GIVEN_UP.into()),
             MetaState::New => self.load(fs, &path, None)?,
             MetaState::Known(meta) => self.load(fs, &path, Some(&meta))?,
         };

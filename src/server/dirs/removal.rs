@@ -70,7 +70,14 @@ impl Removals {
             if !self.is_quiet {
                 tracing::info!("removing {}", path.display());
             }
-            self.steps.push(Step::List(path));
+            // Only a symbolic link can be unlinked. As in Kafka, what it leads to stays.
+            match fs.unlink(&path) {
+                Ok(()) => tracing::warn!(
+                    "{} was a symbolic link: remove the directory that it led to yourself",
+                    path.display()
+                ),
+                Err(_) => self.steps.push(Step::List(path)),
+            }
         }
         let Some(step) = self.steps.pop() else { return };
         let (path, done) = match &step {

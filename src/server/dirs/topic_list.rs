@@ -2,12 +2,15 @@
 //! one's files take its place.
 
 use std::path::Path;
+use std::time::Duration;
 
 use uuid::Uuid;
 
 use crate::format::identity::render_uuid;
 use crate::io::blocking::BlockingFs;
+use crate::io::buffers::Pool;
 use crate::io::op::OpenHow;
+use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::{Errno, Io};
 use crate::server::checked_line;
 use crate::server::copies::{self, ACCESS_FILE, FileCopy, OWNER_FILE};
@@ -66,6 +69,21 @@ pub(super) fn read<I: Io>(
         fs.sync_dir(dir).map_err(|errno| path_error(dir, errno))?;
     }
     Ok(Some(file))
+}
+
+/// Reads the topics for a command that is given one data directory, which need not be the first.
+pub(super) fn read_from<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Option<TopicFile> {
+    let Some(file) = read(fs, &[dir]).ok().flatten() else {
+        return Some(newest_copy(fs, &[dir])?.1);
+    };
+    let dirs = Vec::from_iter([dir].into_iter().chain(file.directories.iter().map(|it| &*it.path)));
+    read(fs, &dirs).ok().flatten()
+}
+
+/// [`read_from`], for a command without an I/O engine.
+pub(crate) fn read_stopped_topics(dir: &Path) -> Option<TopicFile> {
+    let mut io = SyscallIo::new(SyscallOptions::inline()).ok()?;
+    read_from(&mut BlockingFs::with_retries(&mut io, Pool::new(4 << 20)), dir)
 }
 
 /// Reads the change log of the topic file `text`. A copy gets each change later, so it has more
@@ -157,6 +175,26 @@ pub(super) fn newest_copy<'d, I: Io>(
         Some(((file.generation, copy.modified_ms, count), *dir, file))
     };
     dirs.iter().filter_map(read).max_by_key(|(age, ..)| *age).map(|(_, dir, file)| (dir, file))
+}
+
+/// Says how old the copies in `dir` are, for a command that has to use them.
+pub(super) fn age_of_copies<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> String {
+    let mut age = |names: &[&str]| {
+        let stats = names.iter().filter_map(|name| fs.stat(&copies::path_of(dir, name)).ok());
+        let written_ms = stats.map(|stat| stat.modified_ms).max()?;
+        let seconds = u64::try_from(fs.io.wall_ms() - written_ms).unwrap_or(0) / 1000;
+        Some(humantime::format_duration(Duration::from_secs(seconds)))
+    };
+    let (topics, users) = (age(&[FILE_NAME, change_log::FILE_NAME]), age(&[ACCESS_FILE]));
+    let ages = [
+        topics.map(|it| format!("the topics {it} ago")),
+        users.map(|it| format!("the users {it} ago")),
+    ];
+    format!(
+        "the first directory is lost, so the copies in {} are used. They got {}, and lack any later change",
+        dir.display(),
+        Vec::from_iter(ages.into_iter().flatten()).join(" and ")
+    )
 }
 
 /// Returns true if `dir` has had the topic file, and not just a copy.

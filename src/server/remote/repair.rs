@@ -31,6 +31,9 @@ pub(crate) async fn take_copies(
         }
         for segment in segments {
             for at in 0..segment.ranges.len() {
+                if segment.ranges[at].is_corrected {
+                    continue;
+                }
                 let copy = read_copy(store, &view, &prefix, segment, at).await?;
                 segment.ranges[at].offer_copy(&copy);
             }
@@ -48,12 +51,13 @@ async fn read_copy(
     range: usize,
 ) -> Result<Vec<u8>, StoreError> {
     let (base, damage) = (segment.base.get(), segment.ranges[range].damage);
-    let wanted = damage.pos..segment.len.map_or(u64::MAX, |_| damage.end_pos);
+    let wanted = damage.pos..if damage.is_cut_short() { u64::MAX } else { damage.end_pos };
+    let is_short = segment.ranges.last().is_some_and(|last| last.damage.is_cut_short());
     let mut rows = view.manifest(prefix)?.into_iter().flat_map(|manifest| &manifest.segments);
     // With another size, it is a copy from before or after a compaction.
-    if let Some(row) =
-        rows.find(|row| row.base == base && segment.len.is_none_or(|len| len == row.bytes))
-    {
+    if let Some(row) = rows.find(|row| {
+        row.base == base && (segment.len == row.bytes || is_short && segment.len < row.bytes)
+    }) {
         let bytes = wanted.start..wanted.end.min(row.bytes);
         return Ok(store.get_range(&row.key(prefix, FileKind::Log), bytes).await?.to_vec());
     }

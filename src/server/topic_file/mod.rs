@@ -40,6 +40,9 @@ pub struct TopicFile {
     /// Every data directory that was used, and that `ringlog dirs remove` has not removed.
     #[serde(default, rename = "directory", skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<Directory>,
+    /// The ids of the directories that it has removed. What they still have is outdated.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub given_up: BTreeSet<String>,
     /// Deleted topics whose partition directories or committed offsets may still exist.
     #[serde(default, rename = "deleted", skip_serializing_if = "Vec::is_empty")]
     pub deleted: Vec<Deleted>,
@@ -126,6 +129,7 @@ impl Default for TopicFile {
             change_log: None,
             compaction_paused: BTreeSet::new(),
             directories: Vec::new(),
+            given_up: BTreeSet::new(),
             deleted: Vec::new(),
             topics: Vec::new(),
             placements: BTreeMap::new(),
@@ -158,6 +162,10 @@ impl TopicFile {
     pub(super) fn position(&self, name: &str) -> usize {
         let at = self.topics.iter().position(|topic| topic.name == name);
         at.expect("the catalogue has only topics of the topic file")
+    }
+
+    pub(crate) fn has_given_up(&self, id: Option<Uuid>) -> bool {
+        id.is_some_and(|id| self.given_up.contains(&render_uuid(id)))
     }
 
     pub fn directory_at(&self, path: &Path) -> Option<&Directory> {

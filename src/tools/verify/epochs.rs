@@ -1,10 +1,13 @@
 //! Compares the leader epoch checkpoint with the epochs of the batches.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use crate::format::batch::BatchHeader;
+use crate::format::batch_check::is_epoch_damaged;
 use crate::format::checkpoint::EpochCache;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{CheckpointedState, EPOCHS, Listing, read_epochs};
+use crate::tools::walk::ScannedBatch;
 
 pub(super) struct Epochs {
     path: PathBuf,
@@ -15,6 +18,9 @@ pub(super) struct Epochs {
     /// The file may lack epochs from before this offset. `None` if the log start is not known.
     log_start: Option<i64>,
     first_fault: Option<(String, i64)>,
+    /// The last batch with its position, which the next one helps to judge, and the epoch before it.
+    pending: Option<(BatchHeader, u64)>,
+    before: Option<i32>,
 }
 
 impl Epochs {
@@ -32,10 +38,51 @@ impl Epochs {
         // a row for KRaft's metadata log, which starts at one of its snapshots.
         let is_known = state.clean == Some(true) && listing.metadata_snapshots.is_empty();
         let log_start = is_known.then(|| state.log_start.unwrap_or(0));
-        Epochs { path, cache: read.ok(), last: None, log_start, first_fault: None }
+        Epochs {
+            path,
+            cache: read.ok(),
+            last: None,
+            log_start,
+            first_fault: None,
+            pending: None,
+            before: None,
+        }
     }
 
-    pub fn check_batch(&mut self, epoch: i32, offset: i64) {
+    pub fn check_batch(
+        &mut self,
+        log: &Path,
+        batch: &ScannedBatch<'_>,
+        reporter: &mut dyn Reporter,
+    ) {
+        self.judge_pending(log, Some(batch.header.leader_epoch), reporter);
+        self.pending = Some((batch.header, batch.pos));
+    }
+
+    pub fn end_segment(&mut self, log: &Path, reporter: &mut dyn Reporter) {
+        self.judge_pending(log, None, reporter);
+        self.before = None;
+    }
+
+    /// Blames a difference on the batch or on the checkpoint, as the server does.
+    fn judge_pending(&mut self, log: &Path, after: Option<i32>, reporter: &mut dyn Reporter) {
+        let Some((header, pos)) = self.pending.take() else { return };
+        let (epoch, first) = (header.leader_epoch, header.base_offset);
+        if self
+            .cache
+            .as_ref()
+            .is_some_and(|it| is_epoch_damaged(&header, it.entries(), self.before, after))
+        {
+            let fault =
+                format!("the leader epoch {epoch} fits neither its neighbours nor the checkpoint");
+            let finding = Finding::new(FindingKind::Damage, log, fault).at(pos);
+            return reporter.finding(finding.offsets(first, Some(header.next_offset())));
+        }
+        self.before = Some(epoch);
+        self.compare(epoch, first);
+    }
+
+    fn compare(&mut self, epoch: i32, offset: i64) {
         if epoch < 0 || self.last == Some(epoch) || self.first_fault.is_some() {
             return;
         }

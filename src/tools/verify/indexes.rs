@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use crate::format::batch::BatchHeader;
@@ -189,6 +190,20 @@ impl Indexes {
             cursor.advance()?;
         }
         Ok(())
+    }
+
+    /// Returns true if the next entry of an index is for one of these offsets, and its other field
+    /// lies behind all batches too.
+    pub fn name_any_of(&self, offsets: Range<i64>, log_bytes: u64) -> bool {
+        let is_named =
+            |relative: u32| offsets.contains(&self.base_offset.saturating_add(relative.into()));
+        let (offset, time) = (
+            self.offsets.as_ref().and_then(|it| it.next),
+            self.times.as_ref().and_then(|it| it.next),
+        );
+        offset.is_some_and(|it| is_named(it.relative_offset) && u64::from(it.pos) >= log_bytes)
+            || time
+                .is_some_and(|it| is_named(it.relative_offset) && it.timestamp > self.max_timestamp)
     }
 
     /// Skips an invalid range, and the entries that point into it.

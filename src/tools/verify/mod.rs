@@ -22,12 +22,13 @@ use super::drive_reader::is_read_error;
 use super::findings::{Finding, FindingKind, Reporter};
 use super::partition::{
     CHECKPOINTS, CLEAN_MARKER, Checkpoints, Listing, is_data_dir, partition_dirs, read_small,
+    real_path,
 };
 use super::source;
 use super::walk::{Item, Walk};
 use crate::format::checkpoint::{TextError, parse_offsets};
 use crate::format::identity::MetaProperties;
-use crate::format::name::{DirState, PartitionDir, is_of_system};
+use crate::format::name::{DirState, PartitionDir, dir_name, is_of_system};
 use crate::format::node_file::NodeFile;
 
 pub(crate) use second_scan::SecondScan;
@@ -121,12 +122,27 @@ fn enclosing_data_dir(
     lacking: &mut Option<journal::EntryPlaces>,
     reporter: &mut dyn Reporter,
 ) -> io::Result<()> {
-    let partition = std::fs::canonicalize(partition)?;
+    let partition = real_path(partition)?;
     let Some(root) = partition.parent() else { return Ok(()) };
     for path in CHECKPOINTS.iter().map(|name| root.join(name)).filter(|path| path.exists()) {
         parses(&path, FindingKind::Checkpoint, reporter, parse_offsets);
     }
     journal::check(root, std::slice::from_ref(&partition), lacking, reporter)
+}
+
+/// Reports the partitions that a data directory should have, and lacks. `source` says so.
+pub(crate) fn missing_partitions<'t>(
+    dir: &Path,
+    source: &str,
+    expected: impl Iterator<Item = (&'t str, i32)>,
+    reporter: &mut dyn Reporter,
+) {
+    for path in
+        expected.map(|(topic, index)| dir.join(dir_name(topic, index))).filter(|it| !it.is_dir())
+    {
+        let fault = format!("{source} has this partition here, but its directory is missing");
+        reporter.finding(Finding::new(FindingKind::MissingPartition, path, fault));
+    }
 }
 
 /// Checks the names in a data directory, and its text files.
@@ -139,8 +155,7 @@ fn data_dir(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<()> {
         if is_of_system(&name) {
             continue;
         }
-        let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
-        if is_dir {
+        if path.is_dir() {
             let is_known = name == KNOWN_DIR || name == crate::format::journal::DIR_NAME;
             if !is_known && let Err(error) = PartitionDir::parse(&name) {
                 reporter.finding(Finding::new(FindingKind::Foreign, path, error));

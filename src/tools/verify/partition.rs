@@ -1,19 +1,21 @@
 //! Verifies one partition directory: file names, segments, snapshots and checkpointed offsets.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::num::NonZeroU64;
 use std::path::Path;
 
 use super::epochs::Epochs;
 use super::segment::{self, SegmentContext};
-use super::{Totals, batches, parses, remote, text};
+use super::{META, Totals, batches, parses, remote, text};
 use crate::format::damage;
-use crate::format::identity::parse_partition_metadata;
+use crate::format::identity::{MetaProperties, parse_partition_metadata};
 use crate::format::name::{FileKind, deleted_name};
 use crate::format::snapshot;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
-use crate::tools::partition::{CheckpointedState, Checkpoints, Listing, METADATA, SegmentFiles};
+use crate::tools::partition::{
+    CheckpointedState, Checkpoints, Listing, METADATA, SegmentFiles, read_small, real_path,
+};
 
 pub(super) fn check(
     dir: &Path,
@@ -32,6 +34,9 @@ pub(super) fn check(
     let mut epochs = Epochs::read(&listing, &state, reporter);
     let mut expected = bases.first().copied().unwrap_or(0);
     let mut open = HashSet::new();
+    let listed = read_small(&dir.join(damage::FILE_NAME)).ok().flatten().unwrap_or_default();
+    let rows = damage::parse(&listed).unwrap_or_default().into_iter();
+    let last_rows: HashMap<_, _> = rows.map(|row| (row.base, row)).collect();
     for (i, base) in bases.iter().enumerate() {
         let Some(files) = listing.segments.get(base) else { continue };
         if files.log_bytes.is_none() {
@@ -44,6 +49,7 @@ pub(super) fn check(
             is_closed: is_closed(&listing, &state, *base),
             next_base: bases.get(i + 1).copied(),
             state: &state,
+            last_listed: last_rows.get(base),
             expected,
             rate,
         };
@@ -84,6 +90,13 @@ fn names(listing: &Listing, reporter: &mut dyn Reporter) {
         let fault = "a compaction was interrupted while it swapped its files in";
         reporter.finding(Finding::new(FindingKind::Unfinished, path, fault));
     }
+    for guess in listing.guesses.iter().filter(|guess| guess.undecided < guess.until) {
+        let text = format!(
+            "damage may hide the end of a transaction, so read_committed consumers wait at offset {} until it is repaired",
+            guess.undecided
+        );
+        reporter.note(&listing.dir.join(guess.file_name()), text);
+    }
     for path in &listing.cleaned {
         reporter.note(path, "being written, or left over; the next start removes it".to_owned());
     }
@@ -107,9 +120,12 @@ fn names(listing: &Listing, reporter: &mut dyn Reporter) {
 
 fn metadata(dir: &Path, reporter: &mut dyn Reporter) {
     let path = dir.join(METADATA);
-    if !path.exists() {
-        reporter.finding(Finding::new(FindingKind::Metadata, path, "it is missing"));
-        return;
+    // Brokers before 2.8 wrote no such file, and their `meta.properties` has version 0.
+    let meta = || {
+        MetaProperties::parse(&read_small(&real_path(dir).ok()?.with_file_name(META)).ok()??).ok()
+    };
+    if !path.exists() && meta().is_none_or(|meta| meta.version > 0) {
+        return reporter.finding(Finding::new(FindingKind::Metadata, path, "it is missing"));
     }
     parses(&path, FindingKind::Metadata, reporter, parse_partition_metadata);
 }
@@ -126,7 +142,9 @@ fn orphans(listing: &Listing, base: i64, reporter: &mut dyn Reporter) {
     if let (Some(_), Some(next), true) = (before, next, has_entries) {
         let path = listing.path(base, FileKind::Log);
         let fault = "it is missing, but its index is there";
-        reporter.finding(Finding::new(FindingKind::Damage, path, fault).offsets(base, Some(next)));
+        reporter.finding(
+            Finding::new(FindingKind::Damage, path, fault).at(0).offsets(base, Some(next)),
+        );
         return;
     }
     let deleted = listing.dir.join(deleted_name(base, FileKind::Log));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::format::damage::{self, Suspect};
 use crate::tools::findings::{Finding, FindingKind};
-use crate::tools::partition::read_small;
+use crate::tools::partition::{read_small, real_path};
 
 /// A running server gets this long to list all reported damage.
 const LISTING_TIMEOUT: Duration = Duration::from_secs(15);
@@ -28,7 +28,7 @@ impl DamageReports {
         let place = finding.pos.filter(|_| is_damage).zip(finding.path.parent());
         let Some((pos, dir)) = place else { return Ok(()) };
         let Some(suspect) = Suspect::in_file(&finding.path, pos..pos + 1) else { return Ok(()) };
-        let dir = std::fs::canonicalize(dir)?;
+        let dir = real_path(dir)?;
         if dir.parent().is_some_and(is_ringlogs) && !is_listed(&dir, &suspect) {
             report(&dir, &suspect)?;
             // With a wrong order, the server may blame the batch before this one.
@@ -78,7 +78,9 @@ fn is_ringlogs(data_dir: &Path) -> bool {
 fn is_listed(dir: &Path, Suspect { base, bytes }: &Suspect) -> bool {
     let bytes_of_list = read_small(&dir.join(damage::FILE_NAME)).ok().flatten().unwrap_or_default();
     let rows = damage::parse(&bytes_of_list).unwrap_or_default();
-    rows.iter().any(|row| row.base == *base && (row.pos..row.end_pos).contains(&bytes.start))
+    rows.iter().any(|row| {
+        row.base == *base && (row.pos..row.end_pos.max(row.pos + 1)).contains(&bytes.start)
+    })
 }
 
 fn report(dir: &Path, suspect: &Suspect) -> io::Result<()> {

@@ -9,6 +9,7 @@ use super::Totals;
 use super::epochs::Epochs;
 use super::indexes::Indexes;
 use crate::format::batch::BatchError;
+use crate::format::damage::DamageRow;
 use crate::format::index;
 use crate::format::journal::BLOCK_BYTES;
 use crate::format::name::FileKind;
@@ -29,6 +30,8 @@ pub(super) struct SegmentContext<'a> {
     pub is_closed: bool,
     pub next_base: Option<i64>,
     pub state: &'a CheckpointedState,
+    /// The segment's last row in the damage list.
+    pub last_listed: Option<&'a DamageRow>,
     /// The offset at which the segments before this one end.
     pub expected: i64,
     /// The most bytes to read in a second.
@@ -112,7 +115,7 @@ pub(super) fn check(
                     check.suspect(batch.pos, end_pos, why, false);
                 } else {
                     indexes.iter_mut().try_for_each(|it| it.check_batch(&batch, open))?;
-                    epochs.check_batch(batch.header.leader_epoch, batch.header.base_offset);
+                    epochs.check_batch(&path, &batch, check.reporter);
                     check.valid_batch(&batch);
                 }
             }
@@ -120,6 +123,10 @@ pub(super) fn check(
         let bytes = walk.pos() - from;
         totals.bytes += bytes;
         check.reporter.progress(bytes);
+    }
+    epochs.end_segment(&path, check.reporter);
+    if check.check_tail(indexes.as_ref(), walk.pos()) {
+        indexes = None;
     }
     check.finish();
     check.report_unreadable(u64::MAX);
@@ -265,6 +272,23 @@ impl SegmentCheck<'_> {
                 Finding::new(FindingKind::Unreadable, &self.path, "the drive cannot read it");
             self.reporter.finding(finding.at(pos));
         }
+    }
+
+    /// Reports the records behind the last batch that an index or the damage list still names.
+    fn check_tail(&mut self, indexes: Option<&Indexes>, len: u64) -> bool {
+        let next =
+            self.context.next_base.filter(|next| self.expected < *next && self.pending.is_none());
+        let Some(next) = next else { return false };
+        let is_listed =
+            self.context.last_listed.is_some_and(|row| row.pos >= len && row.next > self.expected);
+        let is_missing =
+            is_listed || indexes.is_some_and(|it| it.name_any_of(self.expected..next, len));
+        if is_missing {
+            let finding =
+                Finding::new(FindingKind::Damage, &self.path, "the file was deleted or shortened");
+            self.reporter.finding(finding.at(len).offsets(self.expected, Some(next)));
+        }
+        is_missing
     }
 
     /// Reports an invalid range at the end of the file.

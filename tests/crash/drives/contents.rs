@@ -35,6 +35,8 @@ pub struct LogContents {
     pub committed: BTreeMap<i64, Vec<u8>>,
     /// The offsets at which a fetch fails.
     failures: Vec<i64>,
+    /// It is before the end if damage hides the outcome of a transaction.
+    read_to: i64,
 }
 
 impl Contents {
@@ -49,8 +51,9 @@ impl Contents {
                 }
                 let (network, into) = (Rc::clone(&site.network), Rc::clone(&contents));
                 let (name, index) = (topic.name.clone(), partition.index as i32);
+                let may_wait = site.is_undecided(&format!("{name}-{index}"));
                 site.run(server, async move {
-                    let log = read_log(&network, (&name, index)).await;
+                    let log = read_log(&network, (&name, index), may_wait).await;
                     into.borrow_mut().logs.insert(format!("{name}-{index}"), log);
                 });
             }
@@ -71,7 +74,10 @@ impl Contents {
             let (old, is_damaged) =
                 (&before.logs[name], |at| damaged.contains(&(name.clone(), at)));
             assert_eq!(log.offsets.start, old.offsets.start, "the start of {name}");
-            for (at, bytes) in &old.committed {
+            for (at, bytes) in old
+                .committed
+                .range(..if log.read_to < log.offsets.end { log.read_to } else { i64::MAX })
+            {
                 let is_kept = log.committed.get(at).map_or(is_damaged(*at), |now| now == bytes);
                 assert!(is_kept, "{name} has lost or changed {at}, with {damaged:?} damaged");
             }
@@ -93,7 +99,7 @@ pub fn batches_in(path: &Path, content: &[u8], bytes: Range<usize>) -> BTreeSet<
     hit.map(|batch| (partition.to_owned(), batch.header.base_offset)).collect()
 }
 
-async fn read_log(network: &Rc<Network>, name: (&str, i32)) -> LogContents {
+async fn read_log(network: &Rc<Network>, name: (&str, i32), may_wait: bool) -> LogContents {
     let (mut client, shard) = (Client::new(network), network.leader(name));
     let start = log_start(&mut client, name).await;
     let (mut log, mut position) = (LogContents::default(), start);
@@ -124,8 +130,9 @@ async fn read_log(network: &Rc<Network>, name: (&str, i32)) -> LogContents {
             position = header.next_offset();
         }
         // It waits for the open transactions, and so fails the test if one hangs.
-        if position >= head.high_watermark {
-            return LogContents { offsets: start..head.high_watermark, ..log };
+        let is_held = may_wait && position >= head.last_stable_offset;
+        if position >= head.high_watermark || is_held {
+            return LogContents { offsets: start..head.high_watermark, read_to: position, ..log };
         }
         network.back_off().await;
     }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use ringlog::internals::simulation::{SimulatedBucket, SimulatedOperator};
+use ringlog_engine::format::damage::Provisional;
 use ringlog_engine::io::sim::World;
 use ringlog_kafka::messages::*;
 use ringlog_wire::types::Micros;
@@ -118,6 +119,7 @@ impl Site {
         assert_eq!(server.offline, BTreeMap::new());
         let contents = Contents::read(self, &mut server);
         assert_eq!(contents.failures(), []);
+        assert!(!contents.logs.keys().any(|name| self.is_undecided(name)));
         self.run(&mut server, write(Rc::clone(&self.network), 2, 1));
         self.stop(server);
         contents
@@ -125,6 +127,12 @@ impl Site {
 
     pub fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         files(&self.world, Path::new("/"))
+    }
+
+    /// Returns true if a start has found that damage may hide a marker in this partition.
+    pub fn is_undecided(&self, partition: &str) -> bool {
+        let names = self.dirs.iter().flat_map(|dir| self.world.list(dir.join(partition)));
+        names.filter_map(|name| Provisional::parse(&name)).any(|it| it.undecided < it.until)
     }
 
     /// The paths and contents of a partition's segments.

@@ -49,7 +49,9 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
             position = start;
             continue;
         }
-        if is_retriable(head.error_code) {
+        if is_retriable(head.error_code)
+            || scene.network.is_refused_for_damage(name, head.error_code)
+        {
             scene.network.back_off().await;
             continue;
         }
@@ -61,8 +63,7 @@ async fn try_audit(scene: &Scene, client: &mut Client, log: usize) -> Option<()>
         }
         assert_eq!(head.error_code, Code::NONE, "offset {position} of {name:?}; {damaged:?}");
         scene.ledger().check_start(&due, head.log_start_offset);
-        let ahead = damaged.iter().map(|offsets| offsets.start).filter(|start| *start > position);
-        let next = take_records(&batches, position, ahead.min().unwrap_or(i64::MAX), &mut found);
+        let next = take_records(&batches, position, &mut found);
         // After a failed flush, the kernel may drop pages that never reached the disk.
         if next == position && !batches.is_empty() && scene.may_fail_a_flush.get() {
             assert!(position >= scene.ledger().durable_end(log), "{name:?} has lost {position}");
@@ -93,11 +94,10 @@ async fn fetch_at(
     Some(fetched(FETCH_VERSION, &client.receive(shard).await?).remove(0))
 }
 
-/// Fetches damaged offsets. They must not be served as they are once they are listed.
+/// Fetches damaged offsets. They must not be served as they are, listed or not.
 async fn probe(scene: &Scene, client: &mut Client, log: usize, position: i64) -> Option<()> {
-    let is_listed =
-        || wear::listed(&scene.network.world, log).iter().any(|it| it.contains(&position));
-    let was_listed = is_listed();
+    let was_listed =
+        wear::listed(&scene.network.world, log).iter().any(|it| it.contains(&position));
     let (batches, head) = fetch_at(client, LOGS[log], position).await?;
     if head.error_code.0 == ErrorCode::CorruptMessage.code()
         || head.error_code == Code::KAFKA_STORAGE_ERROR
@@ -105,24 +105,15 @@ async fn probe(scene: &Scene, client: &mut Client, log: usize, position: i64) ->
         scene.refused.borrow_mut().push((log, position));
     }
     let is_damage = scan(&batches).next().is_some_and(|batch| !batch.crc_ok());
-    assert!(!(is_damage && was_listed && is_listed()), "{:?} serves {position}", LOGS[log]);
+    assert!(!is_damage, "{:?} serves {position}", LOGS[log]);
     scene.count_if(was_listed, "fetches of listed damage");
     Some(())
 }
 
-/// Adds the records from `position` on that are outside transactions, and returns the next
-/// position. The batch at `damage` may hold anything.
-fn take_records(
-    batches: &[u8],
-    mut position: i64,
-    damage: i64,
-    found: &mut BTreeMap<i64, Found>,
-) -> i64 {
+/// Adds the records that are outside transactions, and returns the next position.
+fn take_records(batches: &[u8], mut position: i64, found: &mut BTreeMap<i64, Found>) -> i64 {
     let mut unpacker = Unpacker::new(1 << 20);
     for batch in scan(batches) {
-        if position >= damage {
-            break;
-        }
         let header = batch.header;
         assert!(batch.crc_ok(), "the batch for offset {position} is damaged: {header:?}");
         if !header.is_transactional() && !header.is_control() {

@@ -8,7 +8,7 @@ use ringlog_wire::types::Micros;
 
 use super::{
     KEPT, LOGS, PLAIN, Simulation, actions, audit, consumers, defaults, disk, expiry, maintenance,
-    member, topic_batches, wear,
+    member, mishaps, topic_batches, wear,
 };
 use crate::support::simulated::{Patience, Server};
 use crate::transactions::client::{Role, outwait};
@@ -23,6 +23,8 @@ impl Simulation {
         disk::repair(&self.world);
         actions::repair_store(self);
         wear::end_passing_errors(self);
+        maintenance::empty_old_drive(self);
+        mishaps::undo(self);
         let (mut server, scene) = (self.start_whole(), Rc::clone(&self.scene));
         scene.refused.take();
         self.tasks.spawn(Role::Janitor, outwait(Rc::clone(&scene.network), LONG_TIMEOUT));

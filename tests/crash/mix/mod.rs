@@ -4,7 +4,7 @@
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
 //! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny
-//! limits. `wear` damages the files, and `maintenance` repairs and moves them. `expiry` makes
+//! limits. `wear` and `mishaps` damage the files, and `maintenance` repairs and moves them. `expiry` makes
 //! clocks jump, and has two more topics.
 //!
 //! | Topic   | Has                                                                              |
@@ -28,6 +28,7 @@ mod final_check;
 mod ledger;
 mod maintenance;
 mod member;
+mod mishaps;
 mod pressure;
 mod reassignments;
 mod remote_acks;
@@ -81,7 +82,14 @@ const SITUATIONS: &[&str] = &[
     "crashes in a start",
     "crowds",
     "cuts in a repair or a move",
+    "damaged markers",
+    "damaged records of transactional logs",
+    "damaged transaction indexes",
     "dead directories",
+    "deleted or shortened segments",
+    "drives that die after a move",
+    "drives that return",
+    "files copied back",
     "deletions of records",
     "evictions in a transaction",
     "failed appends",
@@ -118,7 +126,9 @@ const SITUATIONS: &[&str] = &[
     "rolls for index memory",
     "re-created topics",
     "reads of moved partitions",
+    "remedies after a guess",
     "repairs",
+    "starts beside a mishap",
     "resumed steps",
     "starts with flags left out",
     "retired directories",
@@ -262,6 +272,10 @@ struct Simulation {
     /// A sector of "plain" has become unreadable for good, so no sector heals any more.
     has_lasting_errors: bool,
     has_dead_dir: bool,
+    has_mishaps: bool,
+    mishap: Option<mishaps::Mishap>,
+    /// The last directory is a drive that was given up, and has returned.
+    has_old_drive: bool,
 }
 
 impl Simulation {
@@ -306,6 +320,9 @@ impl Simulation {
             may_lease: false,
             has_lasting_errors: false,
             has_dead_dir: false,
+            has_mishaps: seed % 4 != 2,
+            mishap: None,
+            has_old_drive: false,
             prng,
         }
     }
@@ -332,7 +349,7 @@ impl Simulation {
     }
 
     fn has_disk_faults(&self) -> bool {
-        self.has_io_errors || self.has_full_disks || self.is_worn
+        self.has_io_errors || self.has_full_disks || self.is_worn || self.mishap.is_some()
     }
 
     fn is_fenced(&self) -> bool {
@@ -462,6 +479,7 @@ impl Simulation {
         let started = self.start(Micros::from_ms(interval_ms));
         self.scene.count_if(started.is_err(), "crashes in a start");
         let has_started = started.is_ok();
+        self.scene.count_if(has_started && self.mishap.is_some(), "starts beside a mishap");
         let stopped = started.and_then(|mut server| {
             let served = self.serve(&mut server, is_start_cut);
             self.note_end(&server);
@@ -509,6 +527,10 @@ impl Simulation {
             }
             return;
         }
+        maintenance::empty_old_drive(self);
+        if self.prng.below(3) > 0 {
+            mishaps::undo(self);
+        }
         maintenance::maybe_work(self);
         if is_cut && self.prng.below(3) > 0 {
             wear::damage_a_byte(&self.scene, &mut self.prng);
@@ -517,7 +539,11 @@ impl Simulation {
             (0..4).find_map(|_| wear::spoil_a_page(self));
         }
         // A start renews what is damaged, so no file and its copy are damaged together.
-        if self.is_worn && has_started && !had_dead_dir && self.tasks.count(Role::BadSector) == 0 {
+        let is_renewed = has_started && !had_dead_dir && self.tasks.count(Role::BadSector) == 0;
+        if is_renewed && is_cut && self.prng.coin() {
+            (0..4).find_map(|_| mishaps::maybe_happen(self));
+        }
+        if self.is_worn && is_renewed && !self.has_old_drive {
             wear::damage_another_file(self, matches!(stopped, Ok(true)));
         }
     }

@@ -100,12 +100,20 @@ pub fn kill_dir(it: &mut Simulation, _: &mut Server) {
 pub fn damage_another_file(it: &mut Simulation, has_stopped: bool) -> Option<()> {
     let is_flip = it.prng.coin();
     // A journal has the only copy of its commits. Only a repair restores the files that stand for
-    // evicted segments.
+    // evicted segments, which is left to `mishaps`.
     let (will_pass, has_bucket) = (!is_flip && !it.has_lasting_errors, it.bucket.is_some());
     let is_fit = |kind: &str| match kind {
         "log" => false,
         _ if kind.ends_with(".journal") => is_flip && has_stopped || will_pass,
-        "txnindex" | "ringlog-remote.json" => !has_bucket,
+        "txnindex" | "ringlog-remote.json" if has_bucket => false,
+        // Beside a mishap, these are the only witnesses of what the log had.
+        "txnindex"
+        | "snapshot"
+        | "index"
+        | "timeindex"
+        | "ringlog-damage"
+        | "ringlog-txnindex-crcs"
+        | "leader-epoch-checkpoint" => it.mishap.is_none(),
         _ => true,
     };
     let (path, pos) = any_byte(&it.world, &mut it.prng, is_fit)?;
@@ -136,6 +144,12 @@ pub fn dir_of(world: &World, log: usize) -> Option<PathBuf> {
     Some(Path::new(DIRS.iter().find(|dir| world.list(dir).contains(&name))?).join(name))
 }
 
+pub fn recovery_point(world: &World, log: usize) -> Option<i64> {
+    let path = dir_of(world, log)?.with_file_name(Checkpoint::RecoveryPoint.file_name());
+    let mut rows = parse_offsets(&world.durable_file(path)?).ok()?.into_iter();
+    Some(rows.find(|row| (&*row.topic, row.partition) == LOGS[log])?.offset)
+}
+
 /// The damaged offsets that a log's directory lists.
 pub fn listed(world: &World, log: usize) -> Vec<Range<i64>> {
     let list = dir_of(world, log).and_then(|dir| world.read_file(dir.join(damage::FILE_NAME)));
@@ -148,9 +162,7 @@ pub fn listed(world: &World, log: usize) -> Vec<Range<i64>> {
 fn victims(scene: &Scene, log: usize) -> Option<Vec<Victim>> {
     let (world, ledger, mut victims) = (&scene.network.world, scene.ledger(), Vec::new());
     let dir = dir_of(world, log).filter(|_| ledger.exists(log))?;
-    let points = world.read_file(dir.with_file_name(Checkpoint::RecoveryPoint.file_name()))?;
-    let mut rows = parse_offsets(&points).ok()?.into_iter();
-    let recovery_point = rows.find(|row| (&*row.topic, row.partition) == LOGS[log])?.offset;
+    let recovery_point = recovery_point(world, log)?;
     for path in world.list(&dir).iter().filter(|name| name.ends_with(".log")).map(|it| dir.join(it))
     {
         let (bytes, mut next) = (world.read_file(&path)?, None);

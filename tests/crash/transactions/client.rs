@@ -63,6 +63,8 @@ pub fn alteration(topic: &str, changes: &[Change]) -> IncrementalAlterConfigsReq
 
 /// State shared by all clients of one machine.
 pub struct Network {
+    /// The partition that has damage now.
+    pub damaged: Cell<Option<(&'static str, i32)>>,
     pub world: World,
     /// The listeners of each shard; `None` while no server runs.
     listeners: Cell<Option<[Listeners; SHARDS]>>,
@@ -74,6 +76,10 @@ pub struct Network {
 }
 
 impl Network {
+    pub fn is_refused_for_damage(&self, partition: (&str, i32), code: Code) -> bool {
+        self.damaged.get() == Some(partition)
+            && code.0 == ringlog_wire::errors::ErrorCode::CorruptMessage.code()
+    }
     pub fn new(seed: u64, history: History) -> Rc<Network> {
         Network::of(World::new(seed), history)
     }
@@ -81,7 +87,15 @@ impl Network {
     pub fn of(world: World, history: History) -> Rc<Network> {
         let (listeners, catalogue, responses, cut_at_response) = Default::default();
         let history = RefCell::new(history);
-        Rc::new(Network { world, listeners, catalogue, responses, cut_at_response, history })
+        Rc::new(Network {
+            damaged: Cell::default(),
+            world,
+            listeners,
+            catalogue,
+            responses,
+            cut_at_response,
+            history,
+        })
     }
 
     /// The shard of a partition, or 0 for an unknown one. A restart may move it.

@@ -73,6 +73,7 @@ impl Consumer {
                 network.history.borrow().log_start_seen(self.partition, start);
                 self.position = start;
             }
+            code if network.is_refused_for_damage(name, code) => {}
             code => assert!(is_retriable(code), "a fetch of {name:?} fails with {code}"),
         }
         network.back_off().await;

@@ -135,7 +135,7 @@ pub fn reads_that_spare_the_cache_and_those_ahead_of_it<B: Fixture>(fixture: B) 
         read.extend_from_slice(into.bytes());
     }
     assert!(read == bytes, "the file reads otherwise");
-    rig.ok(Op::ReadAhead { file, pos: 0, len: 300_000 });
+    rig.ok(Op::ReadAhead { file, pos: 0, len: 300_000, visitor: None });
     assert!(rig.read(file, 0, 300_000) == bytes, "the file reads otherwise");
     rig.ok(Op::Close { file });
     assert!(!rig.io.is_resident(file, 0, 1), "a closed file is nowhere");

@@ -103,7 +103,11 @@ impl Setup {
 
     fn shard_config(&self) -> ShardConfig {
         ShardConfig {
-            fetch: FetchConfig { forced_path: self.fetch_path, cold_reads: self.cold_reads },
+            fetch: FetchConfig {
+                forced_path: self.fetch_path,
+                cold_reads: self.cold_reads,
+                is_unchecked: false,
+            },
             frame_bytes_max: self.frame_bytes_max,
             in_flight_max: self.in_flight_max,
             files_max: self.files_max,

@@ -40,6 +40,9 @@ pub struct RemoteSegment {
     pub modified_ms: i64,
     /// The number of aborted transactions. The upload has a `.txnindex` if there are any.
     pub aborted: u32,
+    /// The CRC-32C of that file. It is 0 if there is none, or if an older version has made the row.
+    #[serde(default)]
+    pub aborted_crc: u32,
     /// Whether the upload has a producer snapshot for the offset `end`.
     pub has_snapshot: bool,
 }

@@ -6,11 +6,12 @@ use std::ops::Range;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::files::FileTable;
-use super::readahead;
+use super::{mapping, readahead};
 use crate::io::buffers::BufList;
-use crate::io::op::{DirEntry, Errno, Op, OpenHow, Outcome, Stat, WriteHow};
+use crate::io::op::{DirEntry, Errno, LoadVisitor, Op, OpenHow, Outcome, Stat, WriteHow};
 use crate::io::sys::{self, errno_of};
 
 /// One blocking call. The engine keeps its descriptors open until the op completes.
@@ -51,6 +52,7 @@ pub(crate) enum FileCall {
         fd: RawFd,
         pos: u64,
         len: u32,
+        visitor: Option<Arc<dyn LoadVisitor>>,
     },
     Read {
         fd: RawFd,
@@ -130,8 +132,8 @@ impl FileCall {
             Op::SyncRange { file, pos, len } => {
                 FileCall::SyncRange { fd: files.fd(file)?, pos, len }
             }
-            Op::ReadAhead { file, pos, len } => {
-                FileCall::ReadAhead { fd: files.fd(file)?, pos, len }
+            Op::ReadAhead { file, pos, len, ref visitor } => {
+                FileCall::ReadAhead { fd: files.fd(file)?, pos, len, visitor: visitor.clone() }
             }
             Op::DropCache { file } => FileCall::DropCache(files.fd(file)?),
             Op::Truncate { file, len } => FileCall::Truncate { fd: files.fd(file)?, len },
@@ -177,7 +179,13 @@ impl FileCall {
                 Ok(CallOutput::Written(written, iovecs))
             }
             FileCall::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(CallOutput::Ready),
-            FileCall::ReadAhead { fd, pos, len } => readahead::load(fd, pos, len).map(nothing),
+            FileCall::ReadAhead { fd, pos, len, visitor } => {
+                readahead::load(fd, pos, len)?;
+                if let Some(visitor) = visitor {
+                    mapping::visit(fd, pos, len, |bytes| visitor.visit(bytes));
+                }
+                Ok(nothing(()))
+            }
             FileCall::Read { fd, pos, flags, into } => {
                 read(fd, pos, flags, &into).map(CallOutput::Read)
             }
@@ -224,7 +232,7 @@ fn list(path: &Path) -> Result<Vec<DirEntry>, Errno> {
         // The entry was deleted meanwhile.
         let Ok(kind) = entry.file_type() else { continue };
         let name = entry.file_name().to_string_lossy().into_owned();
-        entries.push(DirEntry { name, is_dir: kind.is_dir() });
+        entries.push(DirEntry { name, is_dir: kind.is_dir(), is_link: kind.is_symlink() });
     }
     Ok(entries)
 }

@@ -3,6 +3,7 @@
 mod calls;
 mod files;
 mod inflight;
+mod mapping;
 mod pipes;
 pub(super) mod readahead;
 pub(super) mod residency;

@@ -334,6 +334,15 @@ impl Io for SimIo {
             && self.machine.borrow().read_cached(self.engine, file, pos, max, into)
     }
 
+    fn is_unlinked(&self, file: FileId) -> bool {
+        let machine = self.machine.borrow();
+        let open = machine.engines[self.engine].table.get(file).ok().and_then(|open| open.file());
+        open.is_some_and(|open| {
+            machine.tree.lookup(&open.path) != Ok(open.inode)
+                && !machine.tree.reachable().contains(&open.inode)
+        })
+    }
+
     fn delayed_extent(&self, file: FileId, from: u64) -> Option<std::ops::Range<u64>> {
         let machine = self.machine.borrow();
         let inode = machine.engines[self.engine].table.get(file).ok()?.file()?.inode;

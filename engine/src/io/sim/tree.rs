@@ -376,7 +376,8 @@ impl Tree {
         self.forget_unreachable();
     }
 
-    fn forget_unreachable(&mut self) {
+    /// The inodes that have a name, in order.
+    pub fn reachable(&self) -> Vec<Inode> {
         let mut found = vec![ROOT];
         let mut next = 0;
         while let Some(&inode) = found.get(next) {
@@ -384,6 +385,11 @@ impl Tree {
             next += 1;
         }
         found.sort_unstable();
+        found
+    }
+
+    fn forget_unreachable(&mut self) {
+        let found = self.reachable();
         self.entries.retain(|inode, _| found.binary_search(inode).is_ok());
     }
 
@@ -433,6 +439,7 @@ impl Tree {
     pub fn list(&self, path: &Path) -> Result<Vec<DirEntry>, Errno> {
         let names = self.dir(self.lookup(path)?)?;
         let entry = |(name, inode): (&String, &Inode)| DirEntry {
+            is_link: false,
             name: name.clone(),
             is_dir: self.is_dir(*inode),
         };

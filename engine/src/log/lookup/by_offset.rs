@@ -7,14 +7,18 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use super::LogRef;
-use super::walk::{BatchWalk, HeaderScan, Resync, scan_headers};
+use super::walk::{BatchWalk, GapDoubt, HeaderScan, SCAN_BYTES, scan_headers};
+use crate::format::batch_check::BatchCheck;
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
 use crate::log::shared_file::SharedFile;
-use crate::types::Offset;
+use crate::types::{Micros, Offset};
+
+/// The size of one read of the batch before a gap.
+const CHECK_READ_BYTES: u64 = 128 << 10;
 
 /// Consecutive batches in a file. The first is complete, and the last may be partial.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +32,19 @@ pub struct FileRange {
     pub at_end: bool,
     /// The base offset of the segment.
     pub segment: Offset,
+    /// The generation of the log's segments, which tells that one from its replacement. `None` if
+    /// the file is a chunk of a remote segment.
+    pub generation: Option<u32>,
+    /// The bytes need no check, as long as they come from a cache.
+    pub is_checked: bool,
+    /// The time at which the first batch was appended, if it is one of the newest. Otherwise 0.
+    pub appended_at: Micros,
+}
+
+impl FileRange {
+    pub fn is_remote(&self) -> bool {
+        self.generation.is_none()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,6 +91,8 @@ pub struct OffsetLookup {
     generation: u32,
     reader: Reader,
     walk: BatchWalk,
+    /// The check of the batch before a gap, which the scan waits for.
+    check: Option<Box<BatchCheck>>,
 }
 
 impl OffsetLookup {
@@ -90,6 +109,7 @@ impl OffsetLookup {
             generation: 0,
             reader: Reader::default(),
             walk: BatchWalk::default(),
+            check: None,
         }
     }
 
@@ -129,13 +149,11 @@ impl OffsetLookup {
                     if self.is_outdated(log, number) =>
                 {
                     (self.state, self.reader, bytes) = (State::Start, Reader::default(), None);
+                    self.check = None;
                 }
                 State::Start => match log.range_check(self.wanted, self.view) {
                     Some(answer) => return LookupStep::Ready(answer),
                     None => {
-                        if let Some(gone) = log.in_lost_segment(self.wanted) {
-                            return LookupStep::Ready(gone);
-                        }
                         self.offset = log.uncached_stable_offset(self.view).unwrap_or(self.wanted);
                         self.generation = log.segments.generation();
                         self.state = State::Segment(log.segments.floor(self.offset));
@@ -144,6 +162,13 @@ impl OffsetLookup {
                 State::Segment(number) => {
                     if let Some(found) = self.in_tail(log) {
                         return found;
+                    }
+                    if let Some(damage) = log.segment(number).whole_damage() {
+                        (self.reader, bytes) = (Reader::default(), None);
+                        match self.meet_damage(log, number, damage) {
+                            Some(step) => return step,
+                            None => continue,
+                        }
                     }
                     match self.reader.step(log, number, bytes.take()).ready() {
                         Err(step) => return step,
@@ -182,7 +207,11 @@ impl OffsetLookup {
         let found = log.lookup.recent.find(self.offset).filter(|_| self.offset == self.wanted)?;
         let segment = log.segments.get(found.segment)?;
         let file = segment.file().held().filter(|_| segment.damage().ranges().is_empty())?.clone();
-        Some(self.range(log, found.segment, file, found.pos, found.len))
+        let mut step = self.range(log, found.segment, file, found.pos, found.len);
+        if let LookupStep::Ready(Located::Range(range)) = &mut step {
+            range.appended_at = found.appended_at;
+        }
+        Some(step)
     }
 
     /// Scans one window of headers. Returns `None` if only the state has changed.
@@ -194,35 +223,38 @@ impl OffsetLookup {
         pos: u64,
         bytes: Option<&[u8]>,
     ) -> Option<LookupStep<Located>> {
+        if let Some(check) = self.check.take() {
+            return self.continue_check(log, (number, file), check, bytes);
+        }
         let segment = log.segment(number);
         let end = segment.progress().visible().pos;
         if let Some(damage) = segment.damage().at(pos) {
-            return self.pass_damage(log, number, file, damage);
-        }
-        if pos >= end {
-            if number == log.segments.active_number() {
-                return Some(LookupStep::Ready(Located::AtEnd));
+            if self.offset < damage.first && self.doubts_gap(log, number, file, pos) {
+                return None;
             }
-            self.state = State::Segment(number + 1);
+            if self.offset < damage.next {
+                return self.meet_damage(log, number, damage);
+            }
+            self.walk.pass_damage(damage);
+            self.state = State::Scan(number, file, damage.end_pos);
             return None;
         }
-        let bytes = match log.header_window(number, file, pos, bytes) {
-            Ok(bytes) => bytes,
-            Err(step) => return step,
-        };
-        if self.walk.is_in_damage() {
-            return match self.walk.resync(log, number, pos, bytes) {
-                Resync::Damaged(damage) => self.pass_damage(log, number, file, damage),
-                Resync::ContinueAt(pos) => {
-                    self.state = State::Scan(number, file, pos);
-                    None
-                }
-            };
+        if pos >= end {
+            return self.leave_segment(log, number, file, pos);
         }
+        let bytes = match self.walk.window(log, (number, file), pos..pos + SCAN_BYTES, bytes) {
+            Ok(bytes) => bytes,
+            Err(step) => return Some(step),
+        };
         let stop = log.segment(number).damage().next_or(pos, end);
         let wanted = self.offset.get();
         let bounds = log.bounds_of(number, stop);
         match scan_headers(bytes, pos, bounds, &mut self.walk, |h| h.last_offset() >= wanted) {
+            HeaderScan::Found(pos, header)
+                if header.base_offset > wanted && self.doubts_gap(log, number, file, pos) =>
+            {
+                None
+            }
             HeaderScan::Found(pos, _) if self.offset != self.wanted => {
                 self.on_stable_position(log, number, pos)
             }
@@ -235,26 +267,70 @@ impl OffsetLookup {
                 None
             }
             HeaderScan::More(at) | HeaderScan::Bad(at) => {
-                let next = self.walk.on_bad_header(log, number, at);
-                self.state = next.map_or(State::Start, |pos| State::Scan(number, file, pos));
-                None
+                let back = self.walk.on_bad_header(log, number, at);
+                back.map(|pos| self.state = State::Scan(number, file, pos)).err()
             }
         }
     }
 
-    /// Skips a damaged range, or reports it if it holds the wanted offset.
-    fn pass_damage(
+    /// Handles the end of a segment, at `pos`, whose batches lack the offset.
+    fn leave_segment(
         &mut self,
         log: &mut LogRef<'_>,
         number: u32,
         file: FileId,
-        damage: Damage,
+        pos: u64,
     ) -> Option<LookupStep<Located>> {
-        if self.offset >= damage.next {
-            self.walk.pass_damage(damage);
-            self.state = State::Scan(number, file, damage.end_pos);
+        if self.doubts_gap(log, number, file, pos) {
             return None;
         }
+        if let Some(missing) = log.segment(number).damage().missing_tail() {
+            return self.meet_damage(log, number, missing);
+        }
+        if number == log.segments.active_number() {
+            return Some(LookupStep::Ready(Located::AtEnd));
+        }
+        self.state = State::Segment(number + 1);
+        None
+    }
+
+    /// Returns true if the scan has more to do before it may accept a gap that ends at `pos`.
+    fn doubts_gap(&mut self, log: &LogRef<'_>, number: u32, file: FileId, pos: u64) -> bool {
+        let segment = log.segment(number);
+        let Some(doubt) = self.walk.doubt_gap(segment, pos) else { return false };
+        self.state = match doubt {
+            GapDoubt::WalkFrom(back) => State::Scan(number, file, back),
+            GapDoubt::Check(bytes) => {
+                self.check = Some(Box::new(BatchCheck::new(segment.check_scope(bytes))));
+                State::Scan(number, file, pos)
+            }
+        };
+        true
+    }
+
+    fn continue_check(
+        &mut self,
+        log: &mut LogRef<'_>,
+        (number, file): (u32, FileId),
+        mut check: Box<BatchCheck>,
+        bytes: Option<&[u8]>,
+    ) -> Option<LookupStep<Located>> {
+        let Some(wanted) = check.wanted() else {
+            return check.fault().map(|bytes| log.fail_on(number, bytes));
+        };
+        let wanted = wanted.start..wanted.end.min(wanted.start + CHECK_READ_BYTES);
+        let step = self.walk.window(log, (number, file), wanted, bytes).map(|it| check.feed(it));
+        self.check = Some(check);
+        step.err()
+    }
+
+    /// Reports damage that holds or follows the offset.
+    fn meet_damage(
+        &mut self,
+        log: &mut LogRef<'_>,
+        number: u32,
+        damage: Damage,
+    ) -> Option<LookupStep<Located>> {
         if self.offset != self.wanted {
             return self.on_stable_position(log, number, damage.pos);
         }
@@ -305,6 +381,9 @@ impl OffsetLookup {
                 && (end < segment.progress().visible().pos
                     || !log.segments.has_visible_after(number)),
             segment: segment.base(),
+            generation: Some(log.segments.generation()),
+            is_checked: segment.unchecked().first_in(pos..pos + len).is_none(),
+            appended_at: Micros(0),
         }))
     }
 }
@@ -317,13 +396,5 @@ impl LogRef<'_> {
             return Some(Located::OutOfRange { start, end });
         }
         (offset >= self.end_for(view)).then_some(Located::AtEnd)
-    }
-
-    /// Returns the result for an offset in a segment whose file is missing.
-    fn in_lost_segment(&self, offset: Offset) -> Option<Located> {
-        let before = self.segments.get(self.segments.floor(offset))?;
-        let lost = before.damage().missing_after();
-        let (first, next) = lost.filter(|(first, next)| (*first..*next).contains(&offset))?;
-        Some(Located::Corrupt { path: self.log_path(first), pos: 0, first, next })
     }
 }

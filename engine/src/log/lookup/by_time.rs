@@ -12,12 +12,12 @@ use super::LogRef;
 use super::record_search::{
     DECODED_BYTES_MIN, RecordSearch, SearchResult, TimeMatch, UnreadableBatch,
 };
-use super::walk::{BatchWalk, HeaderScan, Resync, SegmentBounds, scan_headers};
+use super::walk::{BatchWalk, HeaderScan, SCAN_BYTES, SegmentBounds, overlaps_next, scan_headers};
 use crate::format::batch::BatchHeader;
-use crate::format::cut_name::CutReason;
+
 use crate::format::stored;
 use crate::io::{Errno, FileId};
-use crate::log::damage::Damage;
+
 use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
@@ -44,7 +44,7 @@ type TimeStep = LookupStep<TimeProgress>;
 
 /// Right after a roll, a segment has no visible records and may not even have a file.
 fn has_visible_records(segment: &Segment) -> bool {
-    segment.progress().visible().pos > 0
+    segment.progress().visible().pos > 0 && segment.whole_damage().is_none()
 }
 
 /// The source of the first segment's maximum timestamp.
@@ -88,8 +88,7 @@ pub struct TimeLookup {
     listed: Option<(WallMs, Offset)>,
     is_misled: bool,
     batch: Vec<u8>,
-    /// The header of the batch that is being searched, and the result.
-    header: Option<BatchHeader>,
+    /// The result of the search in that batch.
     searched: Option<SearchResult>,
 }
 
@@ -109,7 +108,7 @@ impl TimeLookup {
             listed: None,
             is_misled: false,
             batch: Vec::new(),
-            header: None,
+
             searched: None,
         }
     }
@@ -196,29 +195,42 @@ impl TimeLookup {
                     self.state = State::Scan(number, file, pos + len as u64);
                 }
                 State::Batch(number, file, pos, len) => {
-                    let path = || log.log_path(log.segment(number).base());
-                    match bytes.take() {
-                        Some([]) => return LookupStep::Failed { path: path(), errno: Errno::EIO },
-                        Some(more) => self.batch.extend_from_slice(more),
-                        None => {}
-                    }
-                    if self.batch.len() < len {
-                        let at = pos + self.batch.len() as u64;
-                        let max = u32::try_from(len - self.batch.len()).expect("an i32 at most");
-                        return LookupStep::Read { file, pos: at, max };
-                    }
-                    self.batch.truncate(len);
-                    self.header = stored::parse_header(&self.batch).ok();
-                    return LookupStep::Ready(TimeProgress::Search(RecordSearch {
-                        bytes: std::mem::take(&mut self.batch),
-                        is_span: false,
-                        start: self.start,
-                        target: self.target,
-                        wants_max: matches!(self.newest, Newest::Reading { .. }),
-                    }));
+                    return self.read_batch(log, (number, file), pos..pos + len as u64, bytes);
                 }
             }
         }
+    }
+
+    /// Reads a batch and the base offset after it, which may show that its own is damaged.
+    fn read_batch(
+        &mut self,
+        log: &mut LogRef<'_>,
+        (number, file): (u32, FileId),
+        batch: Range<u64>,
+        bytes: Option<&[u8]>,
+    ) -> TimeStep {
+        let segment = log.segment(number);
+        if bytes.is_some_and(<[u8]>::is_empty) {
+            return LookupStep::Failed { path: log.log_path(segment.base()), errno: Errno::EIO };
+        }
+        self.batch.extend_from_slice(bytes.unwrap_or_default());
+        let stop = segment.damage().next_or(batch.start, segment.progress().visible().pos);
+        let end = (batch.end + size_of::<i64>() as u64).min(stop.max(batch.end));
+        let pos = batch.start + self.batch.len() as u64;
+        if pos < end {
+            return LookupStep::Read { file, pos, max: (end - pos) as u32 };
+        }
+        if stored::parse_header(&self.batch).is_ok_and(|it| overlaps_next(&it, &self.batch)) {
+            return log.fail_on(number, batch.start..end);
+        }
+        self.batch.truncate((batch.end - batch.start) as usize);
+        LookupStep::Ready(TimeProgress::Search(RecordSearch {
+            bytes: std::mem::take(&mut self.batch),
+            is_span: false,
+            start: self.start,
+            target: self.target,
+            wants_max: matches!(self.newest, Newest::Reading { .. }),
+        }))
     }
 
     /// Sets the target timestamp, and returns the first segment that can hold a match.
@@ -317,18 +329,10 @@ impl TimeLookup {
             }
             return None;
         }
-        let bytes = match log.header_window(number, file, pos, bytes) {
+        let bytes = match self.walk.window(log, (number, file), pos..pos + SCAN_BYTES, bytes) {
             Ok(bytes) => bytes,
-            Err(step) => return step,
+            Err(step) => return Some(step),
         };
-        if self.walk.is_in_damage() {
-            let after = match self.walk.resync(log, number, pos, bytes) {
-                Resync::ContinueAt(pos) => pos,
-                Resync::Damaged(damage) => damage.end_pos,
-            };
-            self.state = State::Scan(number, file, after);
-            return None;
-        }
         let stop = log.segment(number).damage().next_or(pos, end);
         let scanned = self.scan_window(bytes, pos, log.bounds_of(number, stop));
         if std::mem::take(&mut self.is_misled) {
@@ -344,8 +348,8 @@ impl TimeLookup {
             HeaderScan::More(at) if at > pos => self.state = State::Scan(number, file, at),
             HeaderScan::More(at) | HeaderScan::Bad(at) => {
                 self.listed = None;
-                let next = self.walk.on_bad_header(log, number, at);
-                self.state = next.map_or(State::Start, |pos| State::Scan(number, file, pos));
+                let back = self.walk.on_bad_header(log, number, at);
+                return back.map(|pos| self.state = State::Scan(number, file, pos)).err();
             }
         }
         None
@@ -392,20 +396,10 @@ impl TimeLookup {
                 let (dir, target) = (log.dir.display(), self.target);
                 log_seldom!(warn, %dir, pos, target, %error, "skipping an unreadable batch");
                 if matches!(error, UnreadableBatch::Damaged(_)) {
-                    self.note_damage(log, number, pos);
+                    log.check_failed(log.segment(number).base(), pos..pos + 1);
                 }
                 None
             }
-        }
-    }
-
-    /// Records the batch that was read at `pos` as damaged.
-    fn note_damage(&self, log: &mut LogRef<'_>, number: u32, pos: u64) {
-        let Some(header) = self.header else { return };
-        let (first, next) = (Offset::new(header.base_offset), Offset::new(header.next_offset()));
-        if let (Some(first), Some(next)) = (first, next) {
-            let (end_pos, reason) = (pos + header.total_len() as u64, CutReason::Checksum);
-            log.record_damage(number, Damage { pos, end_pos, first, next, reason });
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Records the damage that lookups find, in the segment and in the damage list that recovery reads.
+//! Takes the faults that readers meet, and keeps the damage list that recovery reads up to date.
 
 use std::ops::Range;
 use std::path::Path;
@@ -32,7 +32,7 @@ pub(in crate::log) struct DamageList {
 
 impl DamageList {
     pub fn new(segments: &Segments) -> DamageList {
-        let damaged = segments.iter().filter(|one| one.damage().first_offsets().count() > 0);
+        let damaged = segments.iter().filter(|one| !one.damage().ranges().is_empty());
         let segments = damaged.map(|segment| segment.base()).collect();
         DamageList { segments, is_outdated: false, file: None, is_syncing: false, early_eof: None }
     }
@@ -47,7 +47,7 @@ impl DamageList {
 
     /// Notes that the ranges of a segment have changed.
     pub fn note_change(&mut self, segment: &Segment) {
-        let is_damaged = segment.damage().first_offsets().next().is_some();
+        let is_damaged = !segment.damage().ranges().is_empty();
         match self.segments.binary_search(&segment.base()) {
             Err(at) if is_damaged => self.segments.insert(at, segment.base()),
             Ok(at) if !is_damaged => drop(self.segments.remove(at)),
@@ -88,13 +88,16 @@ impl DamageList {
 
 impl LogRef<'_> {
     /// Handles an unexpected end of file at `pos`, and returns the error message. If the segment is
-    /// live, the next plan poisons the log, because appends would follow a hole.
+    /// live, the next plan poisons the log, because appends would follow a hole. Otherwise an
+    /// inspection lists what is missing.
     pub fn file_ended(&mut self, base: Offset, pos: u64) -> String {
         let number = self.segments.floor(base);
         if self.segments.live().any(|segment| segment.base() == base) {
             self.lookup.damage.early_eof.get_or_insert((number, pos));
-            self.wake.soon();
+        } else {
+            self.lookup.suspects.add(base, pos..pos + 1);
         }
+        self.wake.soon();
         format!(
             "{} ends at or before byte {pos}, although more was written to it: stop the server and \
              restore it from a copy; the next start and `ringlog verify` report what is lost",
@@ -116,18 +119,12 @@ impl LogRef<'_> {
         self.reindexer.enqueue(self.segments, number, self.wake);
     }
 
-    /// Records damage, unless it is unflushed: recovery takes listed ranges as once flushed, and
-    /// would not truncate a torn tail there.
-    pub(super) fn record_damage(&mut self, number: u32, damage: Damage) {
-        if damage.next > self.ends.flushed {
-            return;
-        }
-        let Some(segment) = self.segments.get_mut(number) else { return };
-        if segment.damage_mut().insert(damage) {
-            log_new_damage(self.dir, segment.base(), damage);
-            self.lookup.damage.note_change(segment);
-            self.wake.soon();
-        }
+    /// Reports that bytes of a segment were read, and are not valid.
+    pub fn check_failed(&mut self, base: Offset, bytes: Range<u64>) {
+        let (path, pos) = (self.log_path(base), bytes.start);
+        log_seldom!(warn, path = %path.display(), pos, "a batch has failed its check");
+        self.lookup.suspects.add_invalid(base, bytes);
+        self.wake.soon();
     }
 
     /// Reports that a read of a segment has failed with `EIO`.

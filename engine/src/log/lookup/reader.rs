@@ -205,7 +205,11 @@ impl Reader {
         let segment = log.segment(number);
         let path = |kind| log.dir.join(file_name(segment.base().get(), kind));
         if let Some(errno) = self.failed.take() {
-            return LookupStep::Failed { path: path(FileKind::Log), errno };
+            let path = path(FileKind::Log);
+            if errno == Errno::ENOENT {
+                log.file_ended(segment.base(), 0);
+            }
+            return LookupStep::Failed { path, errno };
         }
         match (&self.loading, segment.open_file()) {
             (Loading::Opening(kind), _) => {

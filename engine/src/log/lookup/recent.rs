@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::io::prefetch::prefetch_back;
-use crate::types::Offset;
+use crate::types::{Micros, Offset};
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(in crate::log) struct RecentBatch {
@@ -12,6 +12,7 @@ pub(in crate::log) struct RecentBatch {
     pub segment: u32,
     pub pos: u64,
     pub len: u32,
+    pub appended_at: Micros,
 }
 
 #[derive(Debug)]
@@ -77,7 +78,14 @@ mod tests {
         let mut tail = RecentBatches::new(3);
         for (base, last) in [(0, 4), (5, 5), (6, 9), (20, 22)] {
             let (base, last) = (offset(base), offset(last));
-            tail.push(RecentBatch { base, last, segment: 0, pos: base.get() as u64, len: 1 });
+            tail.push(RecentBatch {
+                appended_at: Micros(0),
+                base,
+                last,
+                segment: 0,
+                pos: base.get() as u64,
+                len: 1,
+            });
         }
         tail
     }

@@ -1,4 +1,4 @@
-//! Queues the byte ranges in which a reader has met a read error or a wrong checksum, until an
+//! Queues the byte ranges in which a reader has met a read error or an invalid batch, until an
 //! inspection has delimited their damage. Unreadable ranges are inspected again after growing
 //! pauses, because a read error may pass.
 
@@ -24,6 +24,8 @@ pub(in crate::log) struct SuspectBytes {
     pub bytes: Range<u64>,
     /// The range is listed already, so readers need not wait for the result.
     pub is_retry: bool,
+    /// A reader has got the bytes, and refused them.
+    pub is_invalid: bool,
 }
 
 #[derive(Debug)]
@@ -46,7 +48,11 @@ impl Suspects {
     }
 
     pub fn add(&mut self, base: Offset, bytes: Range<u64>) {
-        self.push(SuspectBytes { base, bytes, is_retry: false });
+        self.push(SuspectBytes { base, bytes, is_retry: false, is_invalid: false });
+    }
+
+    pub fn add_invalid(&mut self, base: Offset, bytes: Range<u64>) {
+        self.push(SuspectBytes { base, bytes, is_retry: false, is_invalid: true });
     }
 
     fn push(&mut self, new: SuspectBytes) {
@@ -59,6 +65,7 @@ impl Suspects {
             Some(old) => {
                 old.bytes = old.bytes.start.min(new.bytes.start)..old.bytes.end.max(new.bytes.end);
                 old.is_retry &= new.is_retry;
+                old.is_invalid |= new.is_invalid;
             }
             None => self.queue.push_back(new),
         }
@@ -114,7 +121,8 @@ impl Suspects {
         }
         (self.pause, self.retry_at) = (Micros(2 * self.pause.0).min(PAUSE_MAX), None);
         for (base, damage) in unreadable {
-            self.push(SuspectBytes { base, bytes: damage.pos..damage.end_pos, is_retry: true });
+            let bytes = damage.pos..damage.end_pos;
+            self.push(SuspectBytes { base, bytes, is_retry: true, is_invalid: false });
         }
     }
 }

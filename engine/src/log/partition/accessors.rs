@@ -93,8 +93,8 @@ impl Partition {
             return (0, Offset::ZERO);
         }
         let damaged = self.lookup.damaged().iter().filter_map(|base| self.segments.by_base(*base));
-        let mut ranges = damaged.flat_map(|(_, segment)| segment.damage().first_offsets());
-        let first = ranges.next();
+        let mut ranges = damaged.flat_map(|(_, segment)| segment.damage().ranges());
+        let first = ranges.next().map(|damage| damage.first);
         (first.map_or(0, |_| 1 + ranges.count() as u64), first.unwrap_or(Offset::ZERO))
     }
 

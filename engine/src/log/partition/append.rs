@@ -119,7 +119,7 @@ impl Partition {
             let last = at.end.checked_add(i64::from(summary.last_offset_delta)).expect("admitted");
             self.segments.active_mut().place(at.pos, last, summary.max_timestamp);
             let (base, pos, len) = (at.end, at.pos, summary.len);
-            let batch = RecentBatch { base, last, segment: number, pos, len };
+            let batch = RecentBatch { base, last, segment: number, pos, len, appended_at: now };
             record(&mut self.producers, summary, batch);
             self.lookup.appended(batch);
             at = Mark { end: last.next(), pos: at.pos + u64::from(summary.len) };

@@ -67,7 +67,7 @@ impl Partition {
 
     #[cold]
     fn begin_inspection(&mut self, suspect: SuspectBytes, wall: WallMs) -> Option<Inspection> {
-        let SuspectBytes { base, mut bytes, is_retry } = suspect;
+        let SuspectBytes { base, mut bytes, is_retry, .. } = suspect;
         if self.swap_gate.is_running() {
             return None;
         }
@@ -106,8 +106,10 @@ impl Partition {
             return;
         }
         self.common.wake.soon();
-        let is_expected = self.lookup.suspects_mut().end().is_some_and(|one| one.base == base);
-        let Some((number, _)) = self.segments.by_base(base).filter(|_| is_expected) else { return };
+        let Some(suspect) = self.lookup.suspects_mut().end().filter(|one| one.base == base) else {
+            return;
+        };
+        let Some((number, _)) = self.segments.by_base(base) else { return };
         let (segment, dir) =
             (self.segments.get_mut(number).expect("it was just found"), &self.common.dir);
         let Findings { bytes, damage } = match result {
@@ -132,5 +134,21 @@ impl Partition {
         if after != before {
             self.lookup.damage().note_change(segment);
         }
+        if suspect.is_invalid && damage.is_empty() {
+            self.acquit(number, base);
+        }
+    }
+
+    /// The drive has valid batches where a reader has refused some. The inspection has dropped the
+    /// page cache, and the other two witnesses must not speak against them again.
+    fn acquit(&mut self, number: u32, base: Offset) {
+        let dir = self.common.dir.display();
+        log_seldom!(warn, %dir, %base, "the refused batches are valid on the drive: a cache, the index or the leader epochs were wrong");
+        self.segments
+            .get_mut(number)
+            .expect("it was just inspected")
+            .unchecked_mut()
+            .ignore_epochs();
+        self.reindexer.enqueue(&self.segments, number, &mut self.common.wake);
     }
 }

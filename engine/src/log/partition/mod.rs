@@ -6,6 +6,7 @@
 
 mod accessors;
 mod append;
+mod checked;
 mod close;
 mod compacted;
 mod inspected;
@@ -17,6 +18,7 @@ mod transactions;
 
 pub use accessors::LogCounters;
 pub use append::Staged;
+pub(crate) use checked::{CheckNeed, LoadCheck};
 pub use compacted::ClosedSegments;
 pub(crate) use journaled::RouteCounts;
 pub use tiered::{CopiedEnd, SegmentPrefix, TAKEOVER_EPOCHS};
@@ -206,6 +208,7 @@ impl Partition {
                 cx.wake.soon();
             }
             retention.plan(segments, files, remote, decision, durable.high(), cx);
+            producers.transactions_mut().note_log_start(retention.start());
         }
         if health.is_writable() {
             self.lookup.plan(segments, cx);

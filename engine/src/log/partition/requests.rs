@@ -220,7 +220,7 @@ impl Partition {
             start: self.retention.start(),
             local_start: self.local_start(),
             high: self.durable.high(),
-            flushed: self.durable.flushed(),
+
             staged: self.durable.staged(),
         };
         let Common { dir, config, pool, wake, .. } = &mut self.common;

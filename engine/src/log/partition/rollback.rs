@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::Partition;
 use crate::format::name::{FileKind, file_name};
-use crate::io::{Errno, Op, Outcome};
+use crate::io::{Errno, FileId, Op, Outcome};
 use crate::log::context::CloseState;
 use crate::log::error::{AckError, Failure};
 use crate::log::health::RollbackStatus;
@@ -104,6 +104,24 @@ impl Partition {
                 let pos = self.segments.active().progress().written().pos;
                 self.poison(segment, pos, errno, now);
             }
+        }
+    }
+
+    /// Poisons the log if its active segment `is_unlinked`, because a restart would not find the
+    /// appends.
+    pub(crate) fn poison_if_deleted(
+        &mut self,
+        now: Micros,
+        is_unlinked: impl FnOnce(FileId) -> bool,
+    ) {
+        let active = self.segments.active();
+        if self.health.is_healthy() && active.open_file().is_some_and(is_unlinked) {
+            let path = self.common.dir.join(file_name(active.base().get(), FileKind::Log));
+            tracing::error!(
+                "{} was deleted while the server had it open, so its partition takes no more appends. Consumers can read its records until the server stops; the next start reports what is lost",
+                path.display()
+            );
+            self.stop_appends(path, 0, Errno::ENOENT, now);
         }
     }
 

@@ -23,8 +23,9 @@ pub struct LocalSegment {
     pub end: i64,
     pub bytes: u64,
     pub max_timestamp: WallMs,
-    /// The number of entries in the `.txnindex` file.
+    /// The number of entries in the `.txnindex` file, and its checksum once it is final.
     pub aborted: u64,
+    pub aborted_crc: u32,
     pub damage: Vec<Damage>,
 }
 
@@ -55,6 +56,8 @@ pub struct CopyState {
     pub is_compacted: bool,
     /// A segment is known to be damaged or missing.
     pub has_damage: bool,
+    /// Damage that ends at this offset may hide the outcome of a transaction.
+    pub undecided_until: Option<i64>,
     /// The cleaner is replacing segments, or their indexes are being rewritten after a crash. The
     /// files may not match `sealed`, so none may be copied now.
     pub is_swapping: bool,
@@ -157,6 +160,7 @@ impl Partition {
             mode: self.common.config.tiering.mode,
             is_compacted: self.common.config.compacted,
             has_damage: self.lookup.has_damage(),
+            undecided_until: self.producers.transactions().undecided_until(),
             is_swapping: !self.swap_gate.is_idle() || is_resealing,
             log_start: start.get(),
             local_start: self.local_start().get(),
@@ -309,6 +313,7 @@ fn part_of(segment: &Segment, until: Mark) -> LocalSegment {
         bytes: until.pos,
         max_timestamp: segment.index().max_timestamp().0,
         aborted: segment.aborted(),
+        aborted_crc: if segment.phase() == Phase::Sealed { segment.aborted_crc() } else { 0 },
         damage: segment.damage().ranges().to_vec(),
     }
 }

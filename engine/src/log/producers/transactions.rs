@@ -5,6 +5,7 @@
 //! rolled back.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 use crate::format::batch::BatchHeader;
 use crate::types::Offset;
@@ -44,6 +45,8 @@ pub(in crate::log) struct UnstableTransactions {
     newest_batch: Option<(i64, i64)>,
     /// No transactional batch and no marker begins at or after this offset.
     activity_end: i64,
+    /// The stand-in among the `ended` for transactions whose outcome damage hides, and its end.
+    undecided: Option<(TxnStart, i64)>,
 }
 
 /// The last offset of a batch whose records are outside of any transaction.
@@ -62,6 +65,7 @@ impl Default for UnstableTransactions {
             last_committed: None,
             newest_batch: None,
             activity_end: 0,
+            undecided: None,
         };
         none.refresh();
         none
@@ -144,6 +148,26 @@ impl UnstableTransactions {
             self.ended.remove(&txn);
         }
         self.refresh();
+    }
+
+    /// Keeps the last stable offset at the start of `offsets`, until the log starts after them.
+    pub fn hold_back(&mut self, offsets: Range<i64>) {
+        let txn = TxnStart { first_offset: offsets.start, producer_id: -1 };
+        self.undecided = Some((txn, offsets.end));
+        self.ended.insert(txn, None);
+        self.refresh();
+    }
+
+    pub fn undecided_until(&self) -> Option<i64> {
+        self.undecided.map(|(_, end)| end)
+    }
+
+    #[inline]
+    pub fn note_log_start(&mut self, start: Offset) {
+        if let Some((txn, _)) = self.undecided.take_if(|(_, end)| *end <= start.get()) {
+            self.ended.remove(&txn);
+            self.refresh();
+        }
     }
 
     pub fn grant(&mut self, producer_id: i64, epoch: i16) {

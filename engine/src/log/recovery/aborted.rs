@@ -5,15 +5,16 @@
 //! segment without one, such as a Kafka broker's, is searched for markers once instead.
 
 use std::collections::HashSet;
-use std::ops::Range;
+
 use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::listing::LogFiles;
 use super::read_derived;
 use super::resync::next_batch;
-use super::snapshots::{Replay, SNAPSHOT_BYTES_MAX};
-use super::{INDEX_BYTES_MAX, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
+use super::scan::ScanResult;
+use super::snapshots::Replay;
+use super::{MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
 use crate::format::batch::{BatchHeader, RECORDS};
 use crate::format::checksum::crc32c;
 use crate::format::marker::Marker;
@@ -44,7 +45,7 @@ impl AbortedCheck {
     pub fn load<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<AbortedCheck, OpenError> {
         let mut check = AbortedCheck::default();
         let path = dir.join(CHECKSUMS_FILE);
-        let stored = read_derived(fs, &path, INDEX_BYTES_MAX)?;
+        let stored = read_derived(fs, &path)?;
         if let Some(bytes) = stored {
             // A corrupt file only costs the search of all segments.
             check.checksums = txn_index::parse_checksums(&bytes).unwrap_or_default();
@@ -81,9 +82,7 @@ impl AbortedCheck {
         log: &LogFiles,
     ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
         let Some(entries) = read(fs, dir, log.base)? else { return Ok(None) };
-        let at = self.checksums.partition_point(|row| row.base < log.base.get());
-        let saved = self.checksums.get(at).copied();
-        let saved = saved.filter(|row| (row.base, row.log_bytes) == (log.base.get(), log.len));
+        let saved = self.saved(log.base).filter(|row| row.log_bytes == log.len);
         // A segment that lacks one of its other indexes is scanned anyway.
         let is_trusted = log.len > 0 && log.has_index && log.has_time_index;
         let is_complete = match saved {
@@ -101,28 +100,53 @@ impl AbortedCheck {
         Ok(is_complete.then_some(entries))
     }
 
-    /// Rewrites the index of a scanned segment if necessary. `aborted` has the entries that the
-    /// scan has found up to the offset `end`.
+    /// Combines the entries that a scan has found up to the offset `end` with the stored ones.
+    /// Returns false if the file is known to lack some of those that it had.
     ///
     /// Damage may hide a marker, and a missing snapshot the start of a transaction. So the entries
     /// of a file that was checked, or whose segment is damaged, replace those of the scan. The file
-    /// lacks the markers that were appended since it was written.
-    pub fn restore<I: Io>(
+    /// lacks the markers that were appended since it was written. Of a file that `is_guessed`, only
+    /// the entries of damaged markers stay.
+    pub fn combine<I: Io>(
         &self,
         fs: &mut BlockingFs<'_, I>,
         dir: &Path,
-        Range { start: base, end }: Range<Offset>,
-        aborted: &mut Vec<AbortedTxn>,
-        is_damaged: bool,
-        is_read_only: bool,
-    ) -> Result<(), OpenError> {
-        let is_preferred = is_damaged || self.last_checked == Some(base);
-        if is_preferred && let Some(mut stored) = read(fs, dir, base)? {
-            stored.retain(|entry| entry.last_offset < end.get());
+        log: &LogFiles,
+        scanned: &mut ScanResult,
+        is_guessed: bool,
+    ) -> Result<bool, OpenError> {
+        let ScanResult { aborted, damage, end, .. } = scanned;
+        if damage.is_empty() && self.last_checked != Some(log.base) {
+            return Ok(true);
+        }
+        let stored =
+            read(fs, dir, log.base)?.filter(|stored| self.may_be_whole(log.base, log.len, stored));
+        let Some(mut stored) = stored else { return Ok(false) };
+        if is_guessed {
+            let holder =
+                |at: i64| damage.get(damage.partition_point(|(it, _)| it.next.get() <= at));
+            stored.retain(|it| {
+                holder(it.last_offset).is_some_and(|(lost, _)| lost.first.get() <= it.last_offset)
+            });
+            aborted.append(&mut stored);
+            aborted.sort_unstable_by_key(|entry| entry.last_offset);
+        } else {
+            stored.retain(|entry| entry.last_offset < end.end.get());
             let last = stored.last().map_or(-1, |entry| entry.last_offset);
             aborted.splice(..aborted.partition_point(|entry| entry.last_offset <= last), stored);
         }
-        if is_read_only { Ok(()) } else { write(fs, dir, base, aborted) }
+        Ok(true)
+    }
+
+    /// Returns false if the entries differ from a checksum for all of this `.log`, or for more.
+    pub fn may_be_whole(&self, base: Offset, log_bytes: u64, entries: &[AbortedTxn]) -> bool {
+        let saved = self.saved(base).filter(|row| row.log_bytes >= log_bytes);
+        saved.is_none_or(|row| row.crc == txn_index::checksum(entries))
+    }
+
+    fn saved(&self, base: Offset) -> Option<TxnIndexChecksum> {
+        let at = self.checksums.binary_search_by_key(&base.get(), |row| row.base).ok()?;
+        Some(self.checksums[at])
     }
 
     /// Returns true if `entries` has all transactions that the segment's markers abort.
@@ -190,7 +214,7 @@ fn read_snapshot<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     path: &Path,
 ) -> Result<Option<Vec<ProducerEntry>>, OpenError> {
-    let bytes = read_derived(fs, path, SNAPSHOT_BYTES_MAX)?;
+    let bytes = read_derived(fs, path)?;
     Ok(bytes.and_then(|bytes| snapshot::parse(&bytes).ok()))
 }
 
@@ -224,13 +248,13 @@ pub(super) fn aborted_by<I: Io>(
 
 /// Reads the entries of a segment's index, or returns `None` if it is invalid. A partial last entry
 /// is removed, because Kafka would append the next one after it.
-fn read<I: Io>(
+pub(super) fn read<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
 ) -> Result<Option<Vec<AbortedTxn>>, OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let bytes = read_derived(fs, &path, INDEX_BYTES_MAX)?;
+    let bytes = read_derived(fs, &path)?;
     let bytes = bytes.unwrap_or_default();
     let entries = txn_index::entries(&bytes).collect::<Result<Vec<_>, _>>().ok();
     let is_valid = |entries: &Vec<AbortedTxn>| {
@@ -251,14 +275,14 @@ fn read<I: Io>(
 }
 
 /// Makes the file match the markers that the scan has found.
-fn write<I: Io>(
+pub(super) fn write<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     base: Offset,
     aborted: &[AbortedTxn],
 ) -> Result<(), OpenError> {
     let path = path_of(dir, base, FileKind::TxnIndex);
-    let stored = read_derived(fs, &path, INDEX_BYTES_MAX)?;
+    let stored = read_derived(fs, &path)?;
     let bytes = txn_index::render(aborted);
     match stored {
         stored if stored.as_deref().unwrap_or_default() == bytes => Ok(()),

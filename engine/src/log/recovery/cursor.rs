@@ -162,6 +162,15 @@ impl FileCursor {
         Ok(Ok(header))
     }
 
+    /// The header of a damaged batch, whatever length it claims.
+    pub fn claimed<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        pos: u64,
+    ) -> Result<Option<BatchHeader>, Errno> {
+        Ok(stored::parse_header(self.bytes(fs, pos, HEADER_LEN)?).ok())
+    }
+
     /// Like [`FileCursor::header`], and also verifies the checksum and the counts.
     pub fn verify<I: Io>(
         &mut self,

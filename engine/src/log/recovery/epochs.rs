@@ -17,7 +17,42 @@ use crate::log::segments::segment::SegmentInit;
 use crate::types::Offset;
 
 pub(in crate::log) const FILE_NAME: &str = "leader-epoch-checkpoint";
-const BYTES_MAX: usize = 16 << 20;
+/// The leader epochs of the batches that were read, with their start offsets. No checksum covers a
+/// batch's epoch, so one that a single batch has does not count if the next batch goes back.
+#[derive(Debug, Default)]
+pub(super) struct SeenEpochs {
+    starts: Vec<EpochStart>,
+    /// Only one batch has had the last epoch.
+    is_last_single: bool,
+}
+
+impl SeenEpochs {
+    pub fn note(&mut self, header: &BatchHeader) {
+        let (epoch, start_offset) = (header.leader_epoch, header.base_offset);
+        if epoch < 0 {
+            return;
+        }
+        if self.is_last_single && self.latest() > epoch {
+            self.distrust_single();
+        }
+        self.is_last_single = self.latest() < epoch;
+        self.starts.extend(self.is_last_single.then_some(EpochStart { epoch, start_offset }));
+    }
+
+    /// Forgets the last epoch if only one batch has had it.
+    pub fn distrust_single(&mut self) {
+        self.starts.pop_if(|_| std::mem::take(&mut self.is_last_single));
+    }
+
+    /// The greatest epoch, or -1.
+    pub fn latest(&self) -> i32 {
+        self.starts.last().map_or(-1, |last| last.epoch)
+    }
+
+    pub fn into_starts(self) -> Vec<EpochStart> {
+        self.starts
+    }
+}
 
 /// Reads the checkpoint. Returns `None` if it is missing, corrupt or empty.
 pub(super) fn read<I: Io>(
@@ -26,7 +61,7 @@ pub(super) fn read<I: Io>(
     log_bytes: u64,
 ) -> Result<Option<EpochCache>, OpenError> {
     let path = dir.join(FILE_NAME);
-    let bytes = read_derived(fs, &path, BYTES_MAX)?;
+    let bytes = read_derived(fs, &path)?;
     Ok(match EpochCache::parse(&bytes.unwrap_or_default()) {
         Ok(epochs) if !epochs.entries().is_empty() => Some(epochs),
         Ok(_) => {
@@ -52,45 +87,57 @@ pub(super) fn write<I: Io>(
     fs.replace_file(&path, epochs.render().as_bytes()).map_err(OpenError::io("writing", path))
 }
 
-/// Moves the start of the latest epoch behind batches of the older `epoch` that end at `end`. A log
-/// that was opened without its journal has begun that epoch where the replay has now put them, and
-/// their readers would be told of a truncation.
-pub fn extend_epoch<I: Io>(
+/// Moves the start of the latest epoch to `end`, if only batches of an older one follow it. The log
+/// has begun that epoch while it lacked them, and a journal or a copy has brought them back. Their
+/// readers would be told of a truncation.
+pub(super) fn extend_older<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
-    epoch: i32,
-    end: i64,
+    segments: &VecDeque<SegmentInit>,
+    epochs: &mut EpochCache,
+    end: Offset,
 ) -> Result<(), OpenError> {
-    // Recovery deals with a file that cannot be read.
-    let bytes = fs.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok().flatten().unwrap_or_default();
-    let mut epochs = EpochCache::parse(&bytes).unwrap_or_default();
-    let is_early = |one: &EpochStart| (0..one.epoch).contains(&epoch) && one.start_offset < end;
-    let Some(latest) = epochs.latest().filter(is_early) else { return Ok(()) };
-    epochs.truncate_end(latest.start_offset);
-    epochs.assign(epoch, latest.start_offset);
-    epochs.assign(latest.epoch, end);
-    write(fs, dir, &epochs)
+    let Some(latest) = epochs.latest().filter(|it| it.start_offset < end.get()) else {
+        return Ok(());
+    };
+    let mut greatest = -1;
+    visit_headers(fs, dir, from_offset(segments, latest.start_offset), |header| {
+        if header.next_offset() > latest.start_offset {
+            greatest = greatest.max(header.leader_epoch);
+        }
+        greatest < latest.epoch
+    })?;
+    if (0..latest.epoch).contains(&greatest) {
+        epochs.truncate_end(latest.start_offset);
+        epochs.assign(greatest.max(epochs.latest().map_or(0, |it| it.epoch)), latest.start_offset);
+        epochs.assign(latest.epoch, end.get());
+    }
+    Ok(())
 }
 
-/// Scans the batch headers for epochs newer than `latest`, and returns their start offsets.
+fn from_offset(
+    segments: &VecDeque<SegmentInit>,
+    offset: i64,
+) -> impl Iterator<Item = &SegmentInit> {
+    let above = segments.partition_point(|segment| segment.base.get() <= offset);
+    segments.range(above.saturating_sub(1)..)
+}
+
+/// Scans the batch headers for epochs newer than `latest`.
 pub(super) fn find_newer<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     segments: &VecDeque<SegmentInit>,
     latest: EpochStart,
-) -> Result<Vec<(i32, i64)>, OpenError> {
+) -> Result<SeenEpochs, OpenError> {
     let (path, known) = (dir.display(), latest.epoch);
     tracing::warn!(dir = %path, known, "leader epochs rebuilt: the log has newer ones");
-    let (mut found, mut newest) = (Vec::new(), latest.epoch);
-    let holding = segments.partition_point(|segment| segment.base.get() <= latest.start_offset);
-    visit_headers(fs, dir, segments.range(holding.saturating_sub(1)..), |header| {
-        if header.leader_epoch > newest {
-            newest = header.leader_epoch;
-            found.push((newest, header.base_offset));
-        }
+    let mut seen = SeenEpochs::default();
+    visit_headers(fs, dir, from_offset(segments, latest.start_offset), |header| {
+        seen.note(header);
         true
     })?;
-    Ok(found)
+    Ok(seen)
 }
 
 /// Adds the epochs of batches before the cache's oldest entry. The checkpoint may reflect a new log
@@ -159,15 +206,14 @@ fn visit_headers<'s, I: Io>(
 /// consumers that have seen the newer epoch treat the broker's responses as stale.
 pub(super) fn reconcile(
     mut epochs: EpochCache,
-    scanned: &[(i32, i64)],
+    scanned: &[EpochStart],
     Range { start, end }: Range<Offset>,
     may_be_truncated: bool,
     leader: Option<LastLeader>,
 ) -> (EpochCache, i32) {
-    for (epoch, from) in scanned {
-        let newer = epochs.latest().is_none_or(|latest| *epoch > latest.epoch);
-        if *epoch >= 0 && newer {
-            epochs.assign(*epoch, *from);
+    for seen in scanned {
+        if epochs.latest().is_none_or(|latest| seen.epoch > latest.epoch) {
+            epochs.assign(seen.epoch, seen.start_offset);
         }
     }
     let latest = epochs.latest().map_or(-1, |latest| latest.epoch);

@@ -7,8 +7,11 @@ use std::path::{Path, PathBuf};
 use super::cursor::FileCursor;
 use super::order::{IndexHints, OffsetBounds};
 use super::resync::first_offset;
-use super::{Fault, path_of, with_file};
+use super::{Fault, epochs, path_of, with_file};
+use crate::format::STATE_BYTES_MAX;
 use crate::format::batch::BatchHeader;
+use crate::format::batch_check::{has_other_epoch, is_epoch_damaged};
+use crate::format::checkpoint::EpochCache;
 use crate::format::cut_name::CutReason;
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
@@ -44,16 +47,18 @@ pub struct Findings {
 impl Inspection {
     pub fn run<I: Io>(self, fs: &mut BlockingFs<'_, I>) -> Result<Findings, Errno> {
         let Inspection { dir, base, end, end_pos, bytes, index } = self;
-        with_file(fs, &path_of(&dir, base, FileKind::Log), |fs, file| {
+        let missing = |pos, first, reason| Damage { pos, end_pos, first, next: end, reason };
+        let findings = with_file(fs, &path_of(&dir, base, FileKind::Log), |fs, file| {
             // The page cache may have a good copy of bad bytes, or a failed folio around good ones.
             fs.drop_cache(file)?;
             fs.io.advise_random(file);
             let unreadable = UnreadableBlocks::at_most(UNREADABLE_BLOCKS_MAX);
-            let cursor = FileCursor::tolerant(file, end_pos, unreadable);
+            let len = fs.len(file)?.min(end_pos);
+            let cursor = FileCursor::tolerant(file, len, unreadable);
             let order = OffsetBounds { base, next_base: Some(end), flushed: end };
-            let mut scan = DamageScan::new(&dir, cursor, order);
+            let mut scan = DamageScan::new(&dir, cursor, order).with_epochs(fs, &dir);
             scan.hints = scan.hints.with_entries(index);
-            scan.at = scan.hints.batch_before(fs, &mut scan.cursor, bytes.start.min(end_pos))?;
+            scan.at = scan.hints.batch_before(fs, &mut scan.cursor, bytes.start.min(len))?;
             let (from, mut damage) = (scan.at.pos, Vec::new());
             while scan.at.pos < bytes.end {
                 match scan.next(fs)? {
@@ -62,8 +67,21 @@ impl Inspection {
                     None => break,
                 }
             }
+            if scan.at.pos == len && len < end_pos {
+                let last = damage.pop_if(|last| last.end_pos == len);
+                let (pos, first) = last.map_or((len, scan.at.end), |last| (last.pos, last.first));
+                damage.push(missing(pos, first, CutReason::Short));
+                scan.at.pos = end_pos;
+            }
             Ok(Findings { bytes: from..scan.at.pos, damage })
-        })
+        });
+        match findings {
+            Err(Errno::ENOENT) if end_pos > 0 => Ok(Findings {
+                bytes: 0..end_pos,
+                damage: vec![missing(0, base, CutReason::Missing)],
+            }),
+            findings => findings,
+        }
     }
 }
 
@@ -79,12 +97,36 @@ pub(super) struct DamageScan {
     pub at: Mark,
     order: OffsetBounds,
     hints: IndexHints,
+    pub epochs: EpochCache,
+    /// The leader epoch of the last valid batch.
+    last_epoch: Option<i32>,
 }
 
 impl DamageScan {
     pub fn new(dir: &Path, cursor: FileCursor, order: OffsetBounds) -> DamageScan {
         let hints = IndexHints::new(order, path_of(dir, order.base, FileKind::OffsetIndex));
-        DamageScan { cursor, at: Mark { end: order.base, pos: 0 }, order, hints }
+        let at = Mark { end: order.base, pos: 0 };
+        DamageScan { cursor, at, order, hints, epochs: EpochCache::new(), last_epoch: None }
+    }
+
+    /// Also takes a batch for damaged if its leader epoch is. Without a checkpoint, none is.
+    pub fn with_epochs<I: Io>(self, fs: &mut BlockingFs<'_, I>, dir: &Path) -> DamageScan {
+        let stored = fs.read_file(&dir.join(epochs::FILE_NAME), STATE_BYTES_MAX).ok().flatten();
+        let epochs = EpochCache::parse(&stored.unwrap_or_default()).unwrap_or_default();
+        DamageScan { epochs, ..self }
+    }
+
+    /// Returns true if the leader epoch of the batch that ends at `self.at` is damaged.
+    fn has_wrong_epoch<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        header: &BatchHeader,
+    ) -> Result<bool, Errno> {
+        if self.at.end > self.order.flushed || !has_other_epoch(header, self.epochs.entries()) {
+            return Ok(false);
+        }
+        let after = self.cursor.header(fs, self.at.pos)?.ok().map(|next| next.leader_epoch);
+        Ok(is_epoch_damaged(header, self.epochs.entries(), self.last_epoch, after))
     }
 
     /// Returns `None` at the end of the file, and at readable bytes that may be a torn tail.
@@ -97,6 +139,18 @@ impl DamageScan {
             Ok(header) => {
                 let end = Offset::new(header.next_offset()).expect("it is above the expected one");
                 self.at = Mark { end, pos: pos + header.total_len() as u64 };
+                if self.has_wrong_epoch(fs, &header)? {
+                    let (end_pos, reason) = (self.at.pos, CutReason::Header);
+                    let first = Offset::new(header.base_offset).unwrap_or(first);
+                    return Ok(Some(ScanItem::Damage(Damage {
+                        pos,
+                        end_pos,
+                        first,
+                        next: end,
+                        reason,
+                    })));
+                }
+                self.last_epoch = Some(header.leader_epoch);
                 return Ok(Some(ScanItem::Batch { pos, header }));
             }
             Err(fault) => fault,

@@ -1,10 +1,11 @@
 //! Lists a partition directory, after cleaning up interrupted deletions and compactions.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use super::{OpenError, remove_file, swap};
 use crate::format::cut_name::{CutFile, CutReason};
-use crate::format::damage::Suspect;
+use crate::format::damage::{Provisional, Suspect};
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -37,6 +38,7 @@ pub(super) struct DirListing {
     pub orphans: Vec<(Offset, FileKind)>,
     /// The reports of damage that no server has taken yet.
     pub suspects: Vec<Suspect>,
+    pub guesses: Vec<Provisional>,
     /// The total size of the side files of earlier recoveries.
     pub side_file_bytes: u64,
     /// An interrupted compaction was completed or undone. An old segment after the new one's last
@@ -58,6 +60,7 @@ pub(super) fn side_files<I: Io>(
     let mut listing = DirListing::default();
     for entry in fs.list(dir).map_err(OpenError::io("listing", dir))? {
         listing.suspects.extend(Suspect::parse(&entry.name));
+        listing.guesses.extend(Provisional::parse(&entry.name));
         // A repair keeps a whole unreadable segment, which would use up the limit for torn tails.
         if CutFile::parse(&entry.name).is_some_and(|cut| cut.reason != CutReason::Unreadable) {
             let path = dir.join(&entry.name);
@@ -80,7 +83,8 @@ pub(super) fn find<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<DirL
     }
     files.retain(|file| file.state == FileState::Live);
     let mut listing = DirListing { was_compacting, ..side_files(fs, dir)? };
-    let has = |base: i64, kind| files.contains(&SegmentFile::live(base, kind));
+    let all: HashSet<_> = files.iter().map(|file| (file.offset, file.kind)).collect();
+    let has = |base: i64, kind| all.contains(&(base, kind));
     for file in &files {
         let path = dir.join(file.to_string());
         let base = Offset::new(file.offset).unwrap_or(Offset::ZERO);

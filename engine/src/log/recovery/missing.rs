@@ -1,60 +1,117 @@
-//! Detects missing `.log` files by their orphaned indexes between other segments.
-//!
-//! An interrupted deletion or compaction can also leave such an index. The end offset of the
-//! preceding segment tells the two cases apart.
+//! Detects records whose `.log` was deleted or shortened, by what its indexes and the damage list
+//! still say. An empty file takes the place of a deleted one, so both are a *missing tail*.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::cursor::FileCursor;
 use super::listing::{DirListing, LogFiles};
-use super::{INDEX_BYTES_MAX, OpenError, path_of, remove_file, with_file};
+use super::{INDEX_BYTES_MAX, OpenError, damage, path_of, with_file};
+use crate::format::damage::DamageRow;
 use crate::format::index;
 use crate::format::name::FileKind;
 use crate::io::blocking::BlockingFs;
+use crate::io::unreadable::NewFile;
 use crate::io::{Errno, Io};
-use crate::log::damage::Damage;
-use crate::types::Offset;
+use crate::types::{Offset, WallMs};
 
-/// Removes orphaned indexes, but keeps and returns the non-empty ones between two segments.
-pub(super) fn orphaned_indexes<I: Io>(
+/// The base offsets of the segments that have index entries or listed damage, but no `.log`.
+pub(super) fn traces<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     listing: &DirListing,
-) -> Result<Vec<(Offset, FileKind)>, OpenError> {
-    let first = listing.logs.first().map_or(Offset::ZERO, |log| log.base);
-    let last = listing.logs.last().map_or(Offset::ZERO, |log| log.base);
-    let mut orphans = Vec::new();
-    for (base, kind) in &listing.orphans {
-        let path = path_of(dir, *base, *kind);
-        let is_index = matches!(kind, FileKind::OffsetIndex | FileKind::TimeIndex);
-        let is_between = is_index && first < *base && *base < last;
-        if is_between && fs.stat(&path).map_err(OpenError::io("looking at", &path))?.len > 0 {
-            orphans.push((*base, *kind));
-        } else {
-            fs.unlink(&path).map_err(OpenError::io("removing", path))?;
+    rows: &[DamageRow],
+) -> Result<BTreeSet<Offset>, OpenError> {
+    let mut bases = BTreeSet::from_iter(rows.iter().filter_map(|row| Offset::new(row.base)));
+    listing.logs.iter().for_each(|log| _ = bases.remove(&log.base));
+    for &(base, kind) in listing.orphans.iter().filter(|(_, kind)| *kind != FileKind::TxnIndex) {
+        let path = path_of(dir, base, kind);
+        if fs.stat(&path).map_err(OpenError::io("looking at", &path))?.len > 0 {
+            bases.insert(base);
         }
     }
-    Ok(orphans)
+    Ok(bases)
 }
 
-/// Returns the offset range of a missing segment after `log`, if any. An orphaned index whose base
-/// offset is inside `log` is a leftover, and is removed.
-pub(super) fn missing_after<I: Io>(
+/// Creates an empty `.log` for each of these `traces` that is a missing segment: it precedes a
+/// segment, and follows the end of another or else `front`. An interrupted deletion or compaction
+/// leaves the other traces.
+pub(super) fn add_empty_files<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    listing: &mut DirListing,
+    rows: &[DamageRow],
+    traces: &BTreeSet<Offset>,
+    front: Option<Offset>,
+) -> Result<(), OpenError> {
+    let mut added = Vec::new();
+    for &base in traces.range(..listing.logs.last().map_or(Offset::ZERO, |log| log.base)) {
+        let end = match listing.logs[..listing.logs.partition_point(|log| log.base < base)].last() {
+            Some(log) => {
+                let end = end_of(fs, dir, log, damage::rows_of(rows, log.base));
+                Some(end.map_err(OpenError::io("reading", path_of(dir, log.base, FileKind::Log)))?)
+            }
+            None => front,
+        };
+        if end.is_some_and(|end| end <= base) {
+            let path = path_of(dir, base, FileKind::Log);
+            NewFile::write(fs, &path, |_, _| Ok(())).map_err(OpenError::io("creating", path))?;
+            let (has_index, has_time_index) = (false, false);
+            added.push(LogFiles {
+                base,
+                len: 0,
+                modified_ms: fs.io.wall_ms(),
+                has_index,
+                has_time_index,
+            });
+        }
+    }
+    listing.orphans.retain(|(base, _)| added.binary_search_by_key(base, |log| log.base).is_err());
+    listing.logs.append(&mut added);
+    listing.logs.sort_by_key(|log| log.base);
+    Ok(())
+}
+
+/// The last of a segment's batches, and the base offset of the next segment.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct SegmentEnd {
+    pub end: Offset,
+    pub max_timestamp: WallMs,
+    pub next_base: Offset,
+}
+
+/// Returns the offset up to which records are missing behind a segment's batches, if any are.
+///
+/// Compaction leaves such a gap too, but then no index entry names it. An index has no checksum, so
+/// both fields of the entry must lie behind the batches.
+pub(super) fn tail<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
-    damage: &[Damage],
-    next: Offset,
-    orphans: &[(Offset, FileKind)],
-) -> Result<Option<(Offset, Offset)>, OpenError> {
-    let mut between = orphans.iter().filter(|(base, _)| (log.base..next).contains(base));
-    let Some((base, _)) = between.clone().min() else { return Ok(None) };
-    let path = path_of(dir, log.base, FileKind::Log);
-    if end_of(fs, dir, log, damage).map_err(OpenError::io("reading", path))? <= *base {
-        return Ok(Some((*base, next)));
+    rows: &[DamageRow],
+    SegmentEnd { end, max_timestamp, next_base }: SegmentEnd,
+) -> Option<Offset> {
+    if end >= next_base {
+        return None;
     }
-    between.try_for_each(|(base, kind)| remove_file(fs, &path_of(dir, *base, *kind)))?;
-    Ok(None)
+    let is_beyond = |row: &&DamageRow| row.end_pos > log.len || row.pos >= log.len;
+    if let Some(row) = rows.last().filter(is_beyond) {
+        return Offset::new(row.next).min(Some(next_base)).filter(|next| *next > end);
+    }
+    let is_lost = |relative: u32| {
+        log.base.checked_add(relative.into()).is_some_and(|at| (end..next_base).contains(&at))
+    };
+    let [offsets, times] = [FileKind::OffsetIndex, FileKind::TimeIndex].map(|kind| {
+        fs.read_file(&path_of(dir, log.base, kind), INDEX_BYTES_MAX)
+            .ok()
+            .flatten()
+            .unwrap_or_default()
+    });
+    let is_named = index::offset_entries(&offsets)
+        .any(|it| is_lost(it.relative_offset) && u64::from(it.pos) >= log.len)
+        || index::time_entries(&times)
+            .any(|it| is_lost(it.relative_offset) && it.timestamp > max_timestamp);
+    is_named.then_some(next_base)
 }
 
 /// Finds a segment's end offset by walking the headers from its last index entry, around damage.
@@ -62,7 +119,7 @@ fn end_of<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
     log: &LogFiles,
-    damage: &[Damage],
+    damage: &[DamageRow],
 ) -> Result<Offset, Errno> {
     let entries = fs.read_file(&path_of(dir, log.base, FileKind::OffsetIndex), INDEX_BYTES_MAX)?;
     let entries = entries.unwrap_or_default();
@@ -72,7 +129,8 @@ fn end_of<I: Io>(
         let (mut cursor, mut end) = (FileCursor::new(file, log.len), log.base);
         loop {
             if let Some(known) = damage.iter().find(|one| (one.pos..one.end_pos).contains(&pos)) {
-                (pos, end) = (known.end_pos, known.next.max(end));
+                (pos, end) =
+                    (known.end_pos, Offset::new(known.next).map_or(end, |next| next.max(end)));
                 continue;
             }
             let Ok(header) = cursor.header(fs, pos)? else { return Ok(end) };

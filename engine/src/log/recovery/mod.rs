@@ -20,9 +20,10 @@
 //! | `damage.rs`      | persists damaged ranges across restarts                     |
 //! | `inspect.rs`     | delimits the damage in a part of a segment                  |
 //! | `repair/`        | rewrites the damaged segments of a stopped log              |
-//! | `missing.rs`     | detects segments whose `.log` file is missing               |
+//! | `missing.rs`     | detects records whose `.log` is missing or shortened        |
 //! | `epochs.rs`      | restores the leader epochs, and starts a new one if needed  |
 //! | `snapshots.rs`   | restores the producer state                                 |
+//! | `provisional.rs` | tracks the state that is derived across damage              |
 //! | `aborted.rs`     | restores the aborted-transaction index                      |
 //! | `remote.rs`      | loads the saved manifest of a tiered log                    |
 //! | `entry.rs`       | opens a log for this thread or for another                  |
@@ -43,6 +44,7 @@ mod load;
 mod missing;
 mod open;
 mod order;
+mod provisional;
 mod remote;
 pub mod repair;
 mod report;
@@ -51,10 +53,12 @@ mod scan;
 mod snapshots;
 mod swap;
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::config::LogConfig;
 use super::damage::Damage;
+use crate::format::STATE_BYTES_MAX;
 use crate::format::batch::BatchError;
 use crate::format::cut_name::CutReason;
 use crate::format::name::{FileKind, file_name};
@@ -65,7 +69,7 @@ use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
 pub use entry::{DetachedLog, open};
-pub use epochs::extend_epoch;
+
 pub use journaled::{JournaledRange, overwrites_other_batch};
 pub use remote::store_with_evicted;
 
@@ -149,7 +153,7 @@ pub enum Fault {
     BeforeStart { log_start: Offset },
     #[error("an empty file before the first segment")]
     Stray,
-    #[error("the file is missing, but its index and the neighbouring segments exist")]
+    #[error("the file was deleted or shortened")]
     Missing,
     #[error("the drive cannot read it")]
     Unreadable,
@@ -210,6 +214,10 @@ pub struct OpenReport {
     pub damage: Vec<DamagedFile>,
     /// The log end offset and the recovery point, if flushed records between them are lost.
     pub shrunk: Option<(Offset, Offset)>,
+    /// The offsets of the oldest segments, if their files have vanished since a clean shutdown.
+    pub lost_front: Option<Range<Offset>>,
+    /// The last stable offset stays here, because damage may hide a transaction's marker.
+    pub undecided: Option<i64>,
     /// The new leader epoch, if one was started.
     pub epoch_rose: Option<i32>,
     /// The number of segments whose indexes were rebuilt.
@@ -272,13 +280,13 @@ fn advice(what: &str, path: &Path, errno: Errno) -> String {
     }
 }
 
-/// Reads a file that can be rebuilt. An unreadable one is logged, and counts as corrupt.
+/// Reads a file that can be rebuilt. An unreadable or oversized one counts as corrupt.
 fn read_derived<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     path: &Path,
-    bytes_max: usize,
 ) -> Result<Option<Vec<u8>>, OpenError> {
-    match fs.read_file(path, bytes_max) {
+    match fs.read_file(path, STATE_BYTES_MAX) {
+        Err(Errno::EFBIG) => Ok(Some(UNREADABLE_FILE.to_vec())),
         Err(Errno::EIO) => {
             tracing::warn!(path = %path.display(), "unreadable, and rebuilt from the log");
             Ok(Some(UNREADABLE_FILE.to_vec()))

@@ -2,11 +2,13 @@
 //! the next run yields the same log.
 
 mod cuts;
+mod losses;
 
 use std::collections::VecDeque;
 use std::path::Path;
 
 use super::cursor::FileCursor;
+use super::epochs::SeenEpochs;
 use super::gaps::GapEvidence;
 use super::index_check::IndexCheck;
 use super::listing::{DirListing, LogFiles};
@@ -16,8 +18,8 @@ use super::remote::SavedRemote;
 use super::scan::{ScanInput, ScanResult, scan};
 use super::snapshots::Replay;
 use super::{DamagedFile, Fault, LastLeader, OpenError, OpenParams, OpenReport, Visibility};
-use super::{aborted, damage, epochs, listing, load, missing, path_of, remove_file};
-use crate::format::checkpoint::EpochCache;
+use super::{aborted, damage, epochs, listing, load, path_of, remove_file};
+use crate::format::checkpoint::{EpochCache, EpochStart};
 use crate::format::damage::{DamageRow, Suspect};
 use crate::format::index;
 use crate::format::name::FileKind;
@@ -25,7 +27,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{FileId, Io};
-use crate::log::damage::Damage;
+
 use crate::log::partition::Recovered;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, SegmentInit};
@@ -54,7 +56,8 @@ pub(super) fn recover<I: Io>(
         report: OpenReport::default(),
         wall,
         segments: VecDeque::new(),
-        epochs: Vec::new(),
+        epochs: SeenEpochs::default(),
+        guessed_from: None,
         epoch_trusted: -1,
         has_producers: false,
         needs_new_epoch: !params.clean && params.visibility == Visibility::Written,
@@ -89,8 +92,10 @@ struct Recovery<'b, 'a, I: Io> {
     wall: WallMs,
     /// The segments recovered so far, in order.
     segments: VecDeque<SegmentInit>,
-    /// The leader epochs of the scanned batches, with their start offsets.
-    epochs: Vec<(i32, i64)>,
+    /// The leader epochs of the scanned batches.
+    epochs: SeenEpochs,
+    /// The stored producer state is a guess from this offset on, and is derived again.
+    guessed_from: Option<i64>,
     /// The greatest leader epoch at the ends of the segments that were not scanned.
     epoch_trusted: i32,
     /// Idempotent producers wrote to segments that were not scanned.
@@ -126,12 +131,12 @@ impl<I: Io> Recovery<'_, '_, I> {
         mut listing: DirListing,
         active_file: ActiveFile,
     ) -> Result<Recovered, OpenError> {
+        self.damage = damage::read(self.fs, self.dir)?;
         self.cut_stray_files(&mut listing)?;
         self.below = self.take_below_start(&mut listing);
-        let orphans = missing::orphaned_indexes(self.fs, self.dir, &listing)?;
+        self.replace_missing_files(&mut listing)?;
         self.side_file_bytes = listing.side_file_bytes;
         self.report.log_bytes = listing.logs.iter().map(|log| log.len).sum();
-        self.damage = damage::read(self.fs, self.dir)?;
         let stored = epochs::read(self.fs, self.dir, self.report.log_bytes)?;
         let point = self.params.recovery_point.unwrap_or(Offset::ZERO);
         let listed = self.damage.as_deref().unwrap_or_default();
@@ -142,6 +147,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             (Some(_), true) => listing.logs.len(),
             (Some(_), false) => listing.logs.partition_point(|log| log.base <= point).max(1) - 1,
         };
+        let scan_from = self.end_guesses(&listing.logs)?.map_or(scan_from, |at| at.min(scan_from));
         for at in 0..listing.logs.len() {
             let next = listing.logs.get(at + 1).map(|log| log.base);
             self.next_base = next;
@@ -150,30 +156,45 @@ impl<I: Io> Recovery<'_, '_, I> {
                 None if at < scan_from => self.load_active(&listing.logs[at])?,
                 _ => self.repair(&listing.logs[at], &listing.logs[at + 1..], self.flushed)?,
             };
-            self.note_missing(&listing.logs[..=at], &orphans)?;
+
             if !continues {
                 break;
             }
         }
-        self.find_missing_epochs(stored.as_ref())?;
+
         self.restart_if_before_start()?;
         self.note_shrunk(point);
         self.remote.check_end(self.dir, self.end())?;
         self.ensure_active_segment()?;
         self.cut_empty_front(&listing.logs)?;
         self.restore_producers()?;
+        self.list_replayed_damage();
         self.drop_below_start()?;
         self.finish(stored, active_file)
     }
 
-    /// Recovers the epochs that a stale checkpoint lacks from the segments that were not scanned.
-    fn find_missing_epochs(&mut self, stored: Option<&EpochCache>) -> Result<(), OpenError> {
-        let Some(latest) = stored.and_then(EpochCache::latest) else { return Ok(()) };
-        if self.epoch_trusted > latest.epoch {
-            self.epochs.extend(epochs::find_newer(self.fs, self.dir, &self.segments, latest)?);
-            self.epochs.sort_unstable();
+    /// Corrects the checkpoint's `cache` by the batches. Returns the epochs that those have.
+    fn compare_epochs(
+        &mut self,
+        cache: &mut EpochCache,
+        is_stored: bool,
+        end: Offset,
+    ) -> Result<Vec<EpochStart>, OpenError> {
+        let mut all = vec![std::mem::take(&mut self.epochs)];
+        if let Some(latest) = cache.latest().filter(|_| is_stored) {
+            if self.epoch_trusted > latest.epoch {
+                all.push(epochs::find_newer(self.fs, self.dir, &self.segments, latest)?);
+            } else if (0..latest.epoch).contains(&self.epoch_trusted.max(all[0].latest())) {
+                epochs::extend_older(self.fs, self.dir, &self.segments, cache, end)?;
+            }
+            // The server stores an epoch before its first batch, and the topic file agrees.
+            if self.leader.is_some_and(|leader| leader.epoch == latest.epoch) {
+                all.iter_mut().for_each(SeenEpochs::distrust_single);
+            }
         }
-        Ok(())
+        let mut starts = Vec::from_iter(all.into_iter().flat_map(SeenEpochs::into_starts));
+        starts.sort_unstable_by_key(|start| (start.epoch, start.start_offset));
+        Ok(starts)
     }
 
     /// Returns `None` if the disk is full, which makes the log read-only until the next recovery.
@@ -230,10 +251,12 @@ impl<I: Io> Recovery<'_, '_, I> {
         match (loaded.map_err(OpenError::io("reading", &path))?, aborted) {
             (Ok((mut segment, check)), Some(aborted)) => {
                 segment.note_aborted(&aborted);
-                segment.damage = self.recheck_damage(log, next)?;
-                self.note_checked(check);
-                self.push(segment);
-                return Ok(true);
+                if let Some(damage) = self.recheck_damage(log, next)? {
+                    segment.damage = damage;
+                    self.note_checked(check);
+                    self.push(segment);
+                    return Ok(true);
+                }
             }
             (Ok(_), None) => {}
             (Err(why), _)
@@ -254,21 +277,7 @@ impl<I: Io> Recovery<'_, '_, I> {
     }
 
     fn damage_of(&self, log: &LogFiles) -> Vec<DamageRow> {
-        let rows = self.damage.as_deref().unwrap_or_default();
-        rows.iter().filter(|row| row.base == log.base.get()).copied().collect()
-    }
-
-    fn recheck_damage(&mut self, log: &LogFiles, end: Offset) -> Result<Vec<Damage>, OpenError> {
-        let path = path_of(self.dir, log.base, FileKind::Log);
-        let rows = self.damage_of(log);
-        let ranges = damage::recheck(self.fs, self.dir, log, end, &rows, &self.suspects);
-        let ranges = ranges.map_err(OpenError::io("reading", &path))?;
-        self.report.damage.extend(ranges.iter().map(|damage| DamagedFile {
-            path: path.clone(),
-            damage: *damage,
-            fault: Fault::Recorded(damage.reason),
-        }));
-        Ok(ranges)
+        damage::rows_of(self.damage.as_deref().unwrap_or_default(), log.base).to_vec()
     }
 
     /// Loads the last segment after a clean shutdown, or scans it if it looks wrong.
@@ -281,11 +290,19 @@ impl<I: Io> Recovery<'_, '_, I> {
         let rows = self.damage_of(log);
         let loaded = load::active(self.fs, self.dir, log, &mut cursor, &rows, &self.params);
         let loaded = loaded.map_err(OpenError::io("reading", &path))?;
+        // The scan finds out what the lost records mean for transactions.
+        let loaded = loaded
+            .and_then(|it| if it.end.end < self.flushed { Err(ScanReason::Tail) } else { Ok(it) });
         let is_only_sparse =
             aborted.is_some() && loaded.as_ref().is_err_and(ScanReason::is_only_sparse);
-        let (Ok(active), Some(aborted)) = (loaded, aborted) else {
+        let damage = match &loaded {
+            Ok(active) if aborted.is_some() => Some(self.recheck_damage(log, active.end.end)?),
+            _ => None,
+        };
+        let is_expected = is_only_sparse || damage == Some(None);
+        let (Ok(active), Some(aborted), Some(Some(damage))) = (loaded, aborted, damage) else {
             self.fs.close(file).map_err(OpenError::io("closing", &path))?;
-            if !is_only_sparse {
+            if !is_expected {
                 tracing::error!(path = %path.display(), "invalid after a clean shutdown: scanning");
                 // With a recovery point, `note_shrunk` finds out whether records are lost.
                 self.needs_new_epoch |= self.params.recovery_point.is_none();
@@ -300,7 +317,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         segment.is_max_timestamp_verified = active.check.is_max_timestamp_verified;
         self.note_checked(active.check);
         segment.file = Some(file);
-        segment.damage = self.recheck_damage(log, segment.end.end)?;
+        segment.damage = damage;
         self.push(segment);
         Ok(true)
     }
@@ -368,14 +385,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.fs.rewrite_lost(file, scanned.end.pos).map_err(OpenError::io("writing", &path))?;
         // Makes the truncation durable, and any scanned bytes that were only in the page cache.
         self.fs.fdatasync(file).map_err(OpenError::io("flushing", &path))?;
-        let (is_damaged, read_only) = (!scanned.damage.is_empty(), self.report.read_only);
-        let (offsets, found) = (log.base..scanned.end.end, &mut scanned.aborted);
-        let restored =
-            self.aborted.restore(self.fs, self.dir, offsets, found, is_damaged, read_only);
-        self.unless_full(restored)?;
-        if let Some(next) = self.next_base.filter(|_| !is_damaged && scanned.torn.is_none()) {
-            self.producers.end_compacted_transactions(self.fs, self.dir, next)?;
-        }
+        self.restore_transactions(log, &mut scanned, ends_log)?;
         self.push_scanned(log, file, &path, scanned);
         Ok(!ends_log)
     }
@@ -408,13 +418,13 @@ impl<I: Io> Recovery<'_, '_, I> {
         self.fs.fdatasync(file).map_err(OpenError::io("flushing", path))?;
         self.fs.drop_cache(file).map_err(OpenError::io("dropping the cache of", path))?;
         let mut cursor = FileCursor::tolerant(file, log.len, UnreadableBlocks::default());
-        let index = path_of(self.dir, log.base, FileKind::OffsetIndex);
-        let known = ScanInput { order, damage: self.damage_of(log), index };
-        let scanned = scan(self.fs, &mut cursor, &known, &self.params, &mut self.producers);
+        let known = ScanInput { order, damage: self.damage_of(log), dir: self.dir.into() };
+        let scanned =
+            scan(self.fs, &mut cursor, &known, &self.params, &mut self.producers, &mut self.epochs);
         if let Some(pos) = cursor.first_unreadable(0..log.len) {
             tracing::error!(path = %path.display(), pos, "the drive cannot read this block");
         }
-        let scanned = scanned.map_err(OpenError::io("reading", path))?;
+        let scanned = scanned?;
         self.report.scanned_bytes += cursor.covered();
         let last = scanned.end.end.get() - 1;
         if last > log.base.get() && index::relative_offset(log.base.get(), last).is_none() {
@@ -437,7 +447,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             segment.damage.push(damage);
             self.report.damage.push(DamagedFile { path: path.to_path_buf(), damage, fault });
         }
-        self.epochs.extend(scanned.epochs);
+
         self.push(segment);
         self.keep_closed = scanned.keep_closed;
     }
@@ -445,38 +455,6 @@ impl<I: Io> Recovery<'_, '_, I> {
     fn push(&mut self, segment: SegmentInit) {
         self.keep_closed = false;
         self.segments.push_back(segment);
-    }
-
-    /// Detects a missing segment between the last two. Its records were flushed, so they count as
-    /// damage. This requires the later segment to be kept: at the log's end, offsets are reused.
-    fn note_missing(
-        &mut self,
-        logs: &[LogFiles],
-        orphans: &[(Offset, FileKind)],
-    ) -> Result<(), OpenError> {
-        let mut last = self.segments.iter_mut().rev();
-        let (Some(after), Some(segment)) = (last.next(), last.next()) else { return Ok(()) };
-        let is_kept = logs.last().is_some_and(|log| log.base == after.base);
-        if orphans.is_empty() || !is_kept {
-            return Ok(());
-        }
-        let log = logs.iter().rfind(|log| log.base == segment.base);
-        let (log, damage) = (log.expect("segments are made of files"), &segment.damage);
-        let lost = missing::missing_after(self.fs, self.dir, log, damage, after.base, orphans)?;
-        let Some((first, next)) = lost else { return Ok(()) };
-        segment.missing_after = lost;
-        let damage = Damage { pos: 0, end_pos: 0, first, next, reason: Fault::Missing.reason() };
-        let path = path_of(self.dir, first, FileKind::Log);
-        self.report.damage.push(DamagedFile { path, damage, fault: Fault::Missing });
-        Ok(())
-    }
-
-    /// Detects a log that ends before its recovery point. A new epoch tells readers of the loss,
-    /// even after a clean shutdown.
-    fn note_shrunk(&mut self, point: Offset) {
-        let Some(end) = self.end().filter(|end| *end < point) else { return };
-        self.report.shrunk = Some((end, point));
-        self.needs_new_epoch = true;
     }
 
     /// Makes the last segment the active one, or creates a new one if it is damaged or closed.
@@ -543,21 +521,18 @@ impl<I: Io> Recovery<'_, '_, I> {
         let end = self.end().unwrap_or(first);
         let first = self.remote.first_base(self.params.log_start, first);
         let log_start = self.params.log_start.unwrap_or(first).clamp(first, end);
-        let before = self.remote.with_older_epochs(stored.as_ref());
+        let mut before = self.remote.with_older_epochs(stored.as_ref());
+        let seen = self.compare_epochs(&mut before, stored.is_some(), end)?;
         let before = epochs::restore_front(self.fs, self.dir, &self.segments, before, log_start)?;
         let latest = before.latest().map(|latest| latest.epoch);
-        let (cache, epoch) = epochs::reconcile(
-            before,
-            &self.epochs,
-            log_start..end,
-            self.needs_new_epoch,
-            self.leader,
-        );
+        let (cache, epoch) =
+            epochs::reconcile(before, &seen, log_start..end, self.needs_new_epoch, self.leader);
         if !self.report.read_only && stored.as_ref() != Some(&cache) {
             let written = epochs::write(self.fs, self.dir, &cache);
             self.unless_full(written)?;
         }
         if !self.report.read_only {
+            self.note_repaired_segments()?;
             let found = self.segments.iter().map(|segment| (segment.base, &segment.damage[..]));
             let written = damage::write(self.fs, self.dir, self.damage.as_deref(), found);
             if self.unless_full(written)?.is_some() {
@@ -569,6 +544,7 @@ impl<I: Io> Recovery<'_, '_, I> {
             self.report.epoch_rose = Some(epoch);
         }
         self.fs.sync_dir(self.dir).map_err(OpenError::io("syncing", self.dir))?;
+        self.keep_guesses(log_start)?;
         if self.params.config.direct {
             self.drop_active_from_cache()?;
         } else if active_file == ActiveFile::IsClosed {

@@ -200,9 +200,8 @@ impl IndexHints {
         pos: u64,
     ) -> Result<Mark, Errno> {
         let base = self.order.base;
-        let before =
-            index::offset_entries(self.entries(fs)).rev().filter(|it| u64::from(it.pos) < pos);
-        for entry in before.take(HINTS_MAX) {
+        let before = index::offset_entries(index::split_at_pos(self.entries(fs), pos).0).rev();
+        for entry in before.take(HINTS_MAX).filter(|entry| u64::from(entry.pos) < pos) {
             let (pos, last) =
                 (u64::from(entry.pos), base.checked_add(entry.relative_offset.into()));
             if let Ok(header) = cursor.verify(fs, pos)?
@@ -250,9 +249,9 @@ impl IndexHints {
         next: Offset,
     ) -> Result<Option<(u64, BatchHeader)>, Errno> {
         let order = self.order;
-        let entries = self.entries(fs);
-        let after = index::offset_entries(entries).filter(|entry| u64::from(entry.pos) > pos);
-        for entry in after.take(HINTS_MAX) {
+        let after = index::offset_entries(index::split_at_pos(self.entries(fs), pos + 1).1);
+        // The entries of a damaged index are not in order.
+        for entry in after.take(HINTS_MAX).filter(|entry| u64::from(entry.pos) > pos) {
             let at = u64::from(entry.pos);
             let last = order.base.get().saturating_add(i64::from(entry.relative_offset));
             // Kafka may index several batches of one append with a single entry.

@@ -3,11 +3,14 @@
 use std::path::Path;
 
 use super::listing::DirListing;
-use super::{OpenError, OpenParams};
+use super::{OpenError, OpenParams, path_of, remove_file};
+use crate::format::STATE_BYTES_MAX;
 use crate::format::checkpoint::EpochCache;
+use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::remote::{
-    DOCUMENT_BYTES_MAX, Document, Manifest, SAVED_MANIFEST_FILE, SavedManifest,
+    COMPACTED_FILE, DOCUMENT_BYTES_MAX, Document, Manifest, RemoteSegment, SAVED_MANIFEST_FILE,
+    SavedManifest,
 };
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -42,6 +45,29 @@ pub fn store_with_evicted<I: Io>(
     Ok((!is_local).then_some(url))
 }
 
+/// Removes the `.txnindex` of an evicted segment if it differs from the uploaded one. Committed
+/// reads of that segment then fail, instead of showing aborted records.
+fn check_evicted_aborts<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    row: &RemoteSegment,
+) -> Result<(), OpenError> {
+    let path = path_of(dir, offset(row.base), FileKind::TxnIndex);
+    // A reader reports a read error itself, and it may pass.
+    let stored =
+        (row.aborted_crc != 0).then(|| fs.read_file(&path, STATE_BYTES_MAX).ok()?).flatten();
+    if stored.is_none_or(|bytes| crc32c(&bytes) == row.aborted_crc) {
+        return Ok(());
+    }
+    tracing::error!(
+        "{} is damaged, so read_committed consumers cannot read its segment: stop the server and \
+         run `ringlog repair --remote URL {}`",
+        path.display(),
+        dir.display()
+    );
+    remove_file(fs, &path)
+}
+
 /// A log's saved manifest, if it has one.
 #[derive(Debug)]
 pub(super) struct SavedRemote(Option<Manifest>);
@@ -66,6 +92,7 @@ impl SavedRemote {
             let is_evicted = evicted.binary_search_by_key(&base.get(), |row| row.base).is_ok();
             !(is_evicted && *kind == FileKind::TxnIndex)
         });
+        evicted.iter().try_for_each(|row| check_evicted_aborts(fs, dir, row))?;
         Ok((SavedRemote(Some(manifest)), OpenParams { log_start: Some(start), ..params.clone() }))
     }
 
@@ -105,4 +132,27 @@ impl SavedRemote {
     pub fn take(&mut self) -> Option<Manifest> {
         self.0.take()
     }
+}
+
+/// Lets the uploader replace the bucket's copies of these segments, as after compaction.
+pub(super) fn note_rewritten<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    dir: &Path,
+    bases: &[Offset],
+) -> Result<(), OpenError> {
+    let Some(last) = bases.iter().max() else { return Ok(()) };
+    let Ok(Some(saved)) = read(fs, dir) else { return Ok(()) };
+    // The uploader takes a file with the size and the time of its copy for unchanged.
+    for path in bases.iter().map(|base| path_of(dir, *base, FileKind::Log)) {
+        let touched =
+            fs.stat(&path).and_then(|stat| fs.io.set_modified(&path, stat.modified_ms + 1));
+        touched.map_err(OpenError::io("changing the time of", path))?;
+    }
+    let copied = saved.manifest.segments.iter().rfind(|row| row.base <= last.get());
+    let Some(row) = copied else { return Ok(()) };
+    let path = dir.join(COMPACTED_FILE);
+    let known = fs.read_file(&path, DOCUMENT_BYTES_MAX).ok().flatten();
+    let known = known.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
+    let end = row.end.max(known.unwrap_or(0));
+    fs.replace_file(&path, end.to_string().as_bytes()).map_err(OpenError::io("writing", path))
 }

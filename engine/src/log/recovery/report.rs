@@ -33,10 +33,22 @@ impl OpenReport {
                  restore the partition from a copy before appending"
             );
         }
-        if self.aside_full {
+        if let Some(lost) = &self.lost_front {
             tracing::error!(
-                %dir,
-                "read-only: recovery's side files have reached --cut-bytes-max; inspect them with \
+                %dir, first = %lost.start, next = %lost.end,
+                "the oldest segments were deleted while the server was stopped, so the log starts \
+                 later; to get these records back, stop the server and copy their files back"
+            );
+        }
+        if let Some(offset) = self.undecided {
+            tracing::error!(
+                %dir, offset,
+                "the damage may hide how a transaction has ended, so read_committed consumers wait \
+                 at this offset; stop the server, and copy the segment back or run `ringlog repair`"
+            );
+        }
+        if self.aside_full {
+            tracing::error!( %dir, "read-only: recovery's side files have reached --cut-bytes-max; inspect them with \
                  `ringlog cuts` and remove some; appends then resume automatically"
             );
         }

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 
 use super::aborted::aborted_by;
 use super::cursor::FileCursor;
+use super::epochs::SeenEpochs;
 use super::order::{IndexHints, OffsetBounds};
 use super::resync::{chain_len, first_offset, is_whole_despite_length};
 use super::snapshots::Replay;
-use super::{Fault, OpenParams};
+use super::{Fault, OpenError, OpenParams, path_of};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::damage::DamageRow;
+use crate::format::name::FileKind;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::DIRECT_BLOCK;
@@ -27,14 +29,13 @@ pub(super) struct ScanInput {
     pub order: OffsetBounds,
     /// The ranges that earlier runs have found damaged.
     pub damage: Vec<DamageRow>,
-    /// The path of the offset index.
-    pub index: PathBuf,
+    pub dir: PathBuf,
 }
 
 impl ScanInput {
     /// Finds listed damage that starts at `pos`. It is never a torn tail, even above `flushed`.
     fn listed(&self, pos: u64) -> Option<&DamageRow> {
-        self.damage.iter().find(|row| row.pos == pos)
+        self.damage.get(self.damage.binary_search_by_key(&pos, |row| row.pos).ok()?)
     }
 }
 
@@ -53,8 +54,7 @@ pub(super) struct ScanResult {
     pub first_timestamp: Option<WallMs>,
     /// The transactions that the segment's markers abort.
     pub aborted: Vec<AbortedTxn>,
-    /// The leader epochs, with their start offsets.
-    pub epochs: Vec<(i32, i64)>,
+    pub max_timestamp: WallMs,
 }
 
 pub(super) fn scan<I: Io>(
@@ -63,7 +63,8 @@ pub(super) fn scan<I: Io>(
     input: &ScanInput,
     params: &OpenParams,
     producers: &mut Replay,
-) -> Result<ScanResult, Errno> {
+    epochs: &mut SeenEpochs,
+) -> Result<ScanResult, OpenError> {
     let base = input.order.base;
     let mut scanned = ScanResult {
         end: Mark { end: base, pos: 0 },
@@ -74,26 +75,36 @@ pub(super) fn scan<I: Io>(
         index: SegmentIndex::empty(base, &params.config),
         first_timestamp: None,
         aborted: Vec::new(),
-        epochs: Vec::new(),
+        max_timestamp: -1,
     };
-    let mut hints = IndexHints::new(input.order, input.index.clone());
+    let mut hints = IndexHints::new(input.order, path_of(&input.dir, base, FileKind::OffsetIndex));
+    let failed = |errno| OpenError::io("reading", path_of(&input.dir, base, FileKind::Log))(errno);
     while scanned.end.pos < cursor.len {
-        match input.order.verify(fs, cursor, scanned.end.pos, scanned.end.end, false)? {
+        let Mark { end, pos } = scanned.end;
+        match input.order.verify(fs, cursor, pos, end, false).map_err(failed)? {
             Ok(header) => {
-                let aborted = aborted_by(fs, cursor, scanned.end.pos, &header, producers)?;
+                producers.bridge(fs, &input.dir, end)?;
+                let aborted = aborted_by(fs, cursor, pos, &header, producers).map_err(failed)?;
                 scanned.aborted.extend(aborted);
-                producers.take(fs, cursor, scanned.end.pos, &header)?;
+                producers.take(fs, cursor, pos, &header).map_err(failed)?;
+                epochs.note(&header);
                 scanned.take(&header);
             }
             Err(fault) => {
-                let (pos, max) = (scanned.end.pos, params.unflushed_max);
+                let max = params.unflushed_max;
                 let continues = fault != Fault::Unreadable
-                    && scanned.on_invalid(fs, cursor, fault, input, max, &mut hints)?;
+                    && scanned
+                        .on_invalid(fs, cursor, fault, input, max, &mut hints)
+                        .map_err(failed)?;
                 // The error may pass, so neither the log's end nor the state of its producers may
                 // depend on it. It is harmless only behind a torn tail, or in unused space.
                 let lost = cursor.first_unreadable(pos..scanned.end.pos);
                 if fault == Fault::Unreadable || lost.is_some() {
-                    return Err(Errno::EIO);
+                    return Err(failed(Errno::EIO));
+                }
+                if let Some((damage, _)) = scanned.damage.last().filter(|(it, _)| it.pos == pos) {
+                    producers
+                        .cross_damage(damage, cursor.claimed(fs, pos).map_err(failed)?.as_ref());
                 }
                 if !continues {
                     break;
@@ -111,9 +122,7 @@ impl ScanResult {
             self.first_timestamp = Some(header.max_timestamp);
         }
         self.index.on_batch(self.end.pos, last, header.max_timestamp);
-        if self.epochs.last().is_none_or(|(epoch, _)| header.leader_epoch > *epoch) {
-            self.epochs.push((header.leader_epoch, header.base_offset));
-        }
+        self.max_timestamp = self.max_timestamp.max(header.max_timestamp);
         self.end = Mark { end: last.next(), pos: self.end.pos + header.total_len() as u64 };
     }
 
@@ -158,10 +167,12 @@ impl ScanResult {
                 self.skip(at, from, fault);
                 Ok(true)
             }
-            // The bytes were never flushed, or the file ends inside its last batch. No valid batch
+            // The bytes were never flushed, or the log ends inside its last batch. No valid batch
             // follows, so the file is cut to whole batches.
             None if !was_flushed
                 || (matches!(fault, Fault::CutShort { .. })
+                    && !input.order.is_sealed()
+                    && input.listed(pos).is_none()
                     && !is_whole_despite_length(fs, cursor, pos)?) =>
             {
                 self.torn = Some(fault);
@@ -176,7 +187,7 @@ impl ScanResult {
         }
     }
 
-    fn skip(&mut self, end_pos: u64, next: Offset, fault: Fault) {
+    pub fn skip(&mut self, end_pos: u64, next: Offset, fault: Fault) {
         let (pos, first, reason) = (self.end.pos, self.end.end, fault.reason());
         let damage = Damage { pos, end_pos, first, next, reason };
         self.damage.push((damage, fault));

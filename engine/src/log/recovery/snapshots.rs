@@ -7,24 +7,25 @@ use std::ops::Range;
 use std::path::Path;
 
 use super::cursor::FileCursor;
+use super::inspect::{DamageScan, ScanItem};
 use super::listing::{DirListing, LogFiles};
+use super::order::OffsetBounds;
+use super::provisional::Guesses;
 use super::read_derived;
-use super::resync::next_batch;
-use super::{Fault, MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
-use crate::format::batch::{BatchError, BatchHeader, RECORDS};
+use super::{MARKER_BYTES_MAX, OpenError, STATE_BYTES_MAX, path_of, remove_file, with_file};
+use crate::format::batch::{BatchHeader, RECORDS};
+use crate::format::damage::Provisional;
 use crate::format::marker::Marker;
 use crate::format::name::FileKind;
 use crate::format::remote::EARLIER_BATCHES_FILE;
 use crate::format::snapshot;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
-use crate::log::LogConfig;
 use crate::log::producers::Producers;
 use crate::log::producers::transactions::last_plain_offset;
 use crate::log::segments::segment::SegmentInit;
+use crate::log::{Damage, LogConfig};
 use crate::types::{Micros, Offset, WallMs};
-
-pub(super) const SNAPSHOT_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
 pub(super) struct Replay {
@@ -49,6 +50,12 @@ pub(super) struct Replay {
     expiration_ms: i64,
     /// The directory may come from a takeover.
     has_store: bool,
+    pub guesses: Guesses,
+    /// The damage that the state has crossed since the last snapshot, and before that.
+    crossed: Vec<Provisional>,
+    bridged: Vec<Provisional>,
+    /// The damage in segments that were replayed, each range with its segment's base offset.
+    pub found_damage: Vec<(Offset, Damage)>,
 }
 
 impl Replay {
@@ -73,6 +80,10 @@ impl Replay {
             now,
             expiration_ms: config.producer_expiration_ms,
             has_store: config.tiering.has_store,
+            guesses: Guesses::new(std::mem::take(&mut listing.guesses)),
+            crossed: Vec::new(),
+            bridged: Vec::new(),
+            found_damage: Vec::new(),
         }
     }
 
@@ -131,7 +142,13 @@ impl Replay {
             if self.end >= segment.end.end.get() {
                 continue;
             }
-            self.replay(fs, dir, segment.base..segment.end.end, segment.end.pos)?;
+            let (_, damage) =
+                self.replay(fs, dir, segment.base..segment.end.end, segment.end.pos)?;
+            self.found_damage.extend(damage.into_iter().map(|damage| (segment.base, damage)));
+            if let Some(missing) = segment.damage.last().filter(|it| it.pos == it.end_pos) {
+                self.cross_damage(missing, None);
+            }
+            self.end_segment(false);
             self.skip_to(segment.end.end);
             if self.bases.contains(&self.end) {
                 self.write(fs, dir, segment.end.end)?;
@@ -154,7 +171,7 @@ impl Replay {
             if self.end < next.get() {
                 self.skip_missing(base);
                 match self.replay(fs, dir, base..next, len) {
-                    Ok(end) => self.skip_to(end.min(next)),
+                    Ok((end, _)) => self.skip_to(end.min(next)),
                     // Deleted records must not keep the partition offline.
                     Err(error @ OpenError::Io { errno: Errno::EIO, .. }) => {
                         tracing::warn!("{error}; its records are deleted, so it is skipped");
@@ -167,6 +184,7 @@ impl Replay {
         // A transaction's marker may be damaged. One that continues is opened again by its next
         // batch.
         self.state.end_transactions_except(&[]);
+        self.crossed.clear();
         // These segments are removed now, and the next recovery may scan from where they end.
         if deleted.is_empty() { Ok(()) } else { self.store(fs, dir, self.deleted_to) }
     }
@@ -185,6 +203,66 @@ impl Replay {
         self.end = self.end.max(to.get());
     }
 
+    /// Continues behind damage, which begins with `header` now. The transactions whose marker it
+    /// may hide end there, so that none of them gets the outcome of its producer's next one.
+    pub fn cross_damage(&mut self, damage: &Damage, header: Option<&BatchHeader>) {
+        let until = damage.next.get();
+        if until <= self.end.max(damage.first.get()) {
+            return;
+        }
+        let oldest = self.state.transactions().open().next().map(|txn| txn.first_offset);
+        let undecided = oldest.filter(|_| damage.may_hide_marker(header));
+        if undecided.is_some() {
+            self.state.end_transactions_except(&[]);
+        }
+        self.crossed.push(Provisional { until, undecided: undecided.unwrap_or(until) });
+        self.end = until - 1;
+    }
+
+    /// Replaces the state that has crossed damage by a snapshot up to `at`, if there is one.
+    pub fn bridge<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        at: Offset,
+    ) -> Result<(), OpenError> {
+        if !self.crossed.is_empty() {
+            let before = self.loaded;
+            self.load(fs, dir, at)?;
+            if self.loaded != before {
+                self.bridged.append(&mut self.crossed);
+            }
+        }
+        Ok(())
+    }
+
+    /// Turns a segment's damage into guesses, unless a snapshot has bridged it and the stored
+    /// `.txnindex` `has_all_aborts` up to there.
+    pub fn end_segment(&mut self, has_all_aborts: bool) {
+        let bridged = self.bridged.drain(..).filter(|_| !has_all_aborts);
+        let mut all = Vec::from_iter(bridged.chain(self.crossed.drain(..)));
+        // One guess a segment is enough, because a remedy replaces the whole file.
+        let undecided =
+            all.iter().filter(|it| it.undecided < it.until).map(|it| it.undecided).min();
+        let last = all
+            .pop()
+            .map(|last| Provisional { undecided: undecided.unwrap_or(last.until), ..last });
+        self.guesses.add(last);
+    }
+
+    /// Removes all that was guessed from the offset `from` on.
+    pub fn discard_from<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        from: i64,
+    ) -> Result<(), OpenError> {
+        self.guesses.retain(|guess| guess.until < from);
+        let kept = self.snapshots.partition_point(|at| *at < from);
+        (kept..self.snapshots.len()).rev().try_for_each(|at| self.remove(fs, dir, at))?;
+        fs.sync_dir(dir).map_err(OpenError::io("syncing", dir))
+    }
+
     /// Corrects the state after the scan of a segment that ends at `at`. An older snapshot may name
     /// a transaction whose marker compaction has removed since, and which would never end.
     pub fn end_compacted_transactions<I: Io>(
@@ -197,7 +275,7 @@ impl Replay {
             return Ok(());
         }
         let path = path_of(dir, at, FileKind::Snapshot);
-        let bytes = read_derived(fs, &path, SNAPSHOT_BYTES_MAX)?;
+        let bytes = read_derived(fs, &path)?;
         if let Some(Ok(entries)) = bytes.map(|bytes| snapshot::parse(&bytes)) {
             self.state.end_transactions_except(&entries);
         }
@@ -220,7 +298,7 @@ impl Replay {
             }
             let base = Offset::new(from).unwrap_or_default();
             let path = path_of(dir, base, FileKind::Snapshot);
-            let bytes = read_derived(fs, &path, SNAPSHOT_BYTES_MAX)?;
+            let bytes = read_derived(fs, &path)?;
             match snapshot::parse_all(&bytes.unwrap_or_default()) {
                 Ok(all) => {
                     let entries = snapshot::without_earlier(&all);
@@ -249,8 +327,7 @@ impl Replay {
     fn load_earlier_batches<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>, dir: &Path) {
         if self.has_store
             && self.state.len() > 0
-            && let Ok(Some(bytes)) =
-                fs.read_file(&dir.join(EARLIER_BATCHES_FILE), SNAPSHOT_BYTES_MAX)
+            && let Ok(Some(bytes)) = fs.read_file(&dir.join(EARLIER_BATCHES_FILE), STATE_BYTES_MAX)
         {
             self.state.extend_windows(&snapshot::parse_all(&bytes).unwrap_or_default());
         }
@@ -266,37 +343,37 @@ impl Replay {
         remove_file(fs, &path_of(dir, base, FileKind::Snapshot))
     }
 
-    /// Replays a trusted segment. Only headers and transaction markers are parsed; damage is
-    /// skipped. Returns the offset after the last batch.
+    /// Replays a segment that needs no scan. Returns the offset after its last batch, and its
+    /// damage.
     fn replay<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         offsets: Range<Offset>,
         len: u64,
-    ) -> Result<Offset, OpenError> {
-        let path = path_of(dir, offsets.start, FileKind::Log);
+    ) -> Result<(Offset, Vec<Damage>), OpenError> {
+        let (base, end) = (offsets.start, offsets.end);
+        let path = path_of(dir, base, FileKind::Log);
         let replayed = with_file(fs, &path, |fs, file| {
-            let (mut cursor, mut pos, mut end) = (FileCursor::new(file, len), 0, offsets.start);
+            let order = OffsetBounds { base, next_base: Some(end), flushed: end };
+            let mut scan = DamageScan::new(dir, FileCursor::new(file, len), order);
+            let (mut last_end, mut found) = (base, Vec::new());
             // Preallocated zeros may follow the last batch.
-            while pos < cursor.len && end != offsets.end {
-                match cursor.header(fs, pos)? {
-                    Ok(header) => {
-                        self.take(fs, &mut cursor, pos, &header)?;
-                        pos += header.total_len() as u64;
-                        end = Offset::new(header.last_offset().saturating_add(1)).unwrap_or(end);
+            while scan.at.end != end
+                && let Some(item) = scan.next(fs)?
+            {
+                match item {
+                    ScanItem::Batch { pos, header } => {
+                        self.take(fs, &mut scan.cursor, pos, &header)?;
+                        last_end = scan.at.end;
                     }
-                    // Legacy formats have no producer ids.
-                    Err(Fault::Batch(BatchError::Legacy { .. })) => break,
-                    Err(fault) => {
-                        let path = path.display();
-                        tracing::warn!(%path, pos, %fault, "producer replay skips a bad batch");
-                        let next = next_batch(fs, &mut cursor, pos, offsets.start)?;
-                        pos = next.map_or(cursor.len, |(at, _)| at);
+                    ScanItem::Damage(damage) => {
+                        self.cross_damage(&damage, scan.cursor.claimed(fs, damage.pos)?.as_ref());
+                        found.push(damage);
                     }
                 }
             }
-            Ok(end)
+            Ok((last_end, found))
         });
         replayed.map_err(OpenError::io("reading", &path))
     }
@@ -346,7 +423,8 @@ impl Replay {
         let spared = within.max().copied().filter(|at| *at >= last_base.get());
         for at in (0..self.snapshots.len()).rev() {
             let offset = self.snapshots[at];
-            let begins = segments.iter().any(|segment| segment.base.get() == offset);
+            let begins =
+                segments.binary_search_by_key(&offset, |segment| segment.base.get()).is_ok();
             if offset > end.get() || (!begins && Some(offset) != spared) {
                 self.remove(fs, dir, at)?;
             }
@@ -378,16 +456,17 @@ impl Replay {
         if found.is_ok() && holds(fs, &path, &bytes)? {
             return Ok(());
         }
-        match fs.replace_file(&path, &bytes) {
+        let written = self.guesses.store(fs, dir);
+        match written
+            .and_then(|()| fs.replace_file(&path, &bytes).map_err(OpenError::io("writing", &path)))
+        {
             Ok(()) => {
                 if let Err(position) = found {
                     self.snapshots.insert(position, at.get());
                 }
             }
-            Err(errno) if errno.is_no_space() => {
-                tracing::warn!(path = %path.display(), %errno, "snapshot not written");
-            }
-            Err(errno) => return Err(OpenError::io("writing", path)(errno)),
+            Err(error) if error.is_no_space() => tracing::warn!(%error, "snapshot not written"),
+            Err(error) => return Err(error),
         }
         Ok(())
     }
@@ -402,7 +481,7 @@ fn written_ms(written: &[(i64, WallMs)], offset: i64, has_store: bool) -> WallMs
 
 /// Returns true if the snapshot at `path` has the same entries as `bytes`, in any order.
 fn holds<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, bytes: &[u8]) -> Result<bool, OpenError> {
-    let there = read_derived(fs, path, SNAPSHOT_BYTES_MAX)?;
+    let there = read_derived(fs, path)?;
     let sorted = |bytes: &[u8]| {
         let mut entries = snapshot::parse(bytes).ok()?;
         entries.sort_unstable_by_key(|entry| entry.producer_id);

@@ -4,7 +4,7 @@
 //! open, the cache only loses the epochs that the log start offset has passed.
 
 use super::Retention;
-use crate::format::checkpoint::{EpochCache, EpochStart};
+use crate::format::checkpoint::{EpochCache, EpochStart, epoch_at};
 use crate::io::{Errno, Outcome};
 use crate::log::context::Context;
 use crate::log::files::replacement::FileReplacement;
@@ -82,8 +82,7 @@ impl Retention {
 
     /// The epoch of the record at `offset`, or -1 if it is unknown.
     pub fn epoch_at(&self, offset: Offset) -> i32 {
-        let found = self.epochs.entries().iter().rfind(|one| one.start_offset <= offset.get());
-        found.map_or(-1, |one| one.epoch)
+        epoch_at(self.epochs(), offset.get()).unwrap_or(-1)
     }
 
     /// Detects whether a reader that has read up to `offset` in `last_epoch` has diverged from this

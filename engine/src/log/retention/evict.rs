@@ -21,9 +21,8 @@ pub(super) fn evict_before(
         && let Some(end) = segments.next_base(segments.first_number())
     {
         let segment = segments.iter().next().expect("there is a first one");
-        // A manifest cannot describe a lost segment, so remote reads would skip it silently.
-        let precedes_loss = segment.damage().missing_after().is_some();
-        if segment.phase() != Phase::Sealed || precedes_loss || !remote.has_copy(segment, end) {
+
+        if segment.phase() != Phase::Sealed || !remote.has_copy(segment, end) {
             return;
         }
         let segment = files.evict_first(segments, cx.wake);

@@ -41,6 +41,9 @@ struct Seal {
     /// `None` if only the checksums of the `.txnindex` files are written.
     segment: Option<u32>,
     files: VecDeque<FileReplacement>,
+    /// A snapshot proves that the `.txnindex` has all aborts before it, so it follows a sync of the
+    /// directory.
+    snapshot: Option<FileReplacement>,
     step: Step,
 }
 
@@ -100,6 +103,7 @@ impl Sealer {
                 self.current = file.map(|file| Seal {
                     segment: None,
                     files: [file].into(),
+                    snapshot: None,
                     step: Step::Files,
                 });
             }
@@ -128,8 +132,9 @@ impl Sealer {
         }
         files.extend(checksums);
         let path = cx.dir.join(file_name(end.get(), FileKind::Snapshot));
-        files.extend(snapshot.map(|bytes| FileReplacement::new(path, bytes)));
-        self.current = Some(Seal { segment: Some(number), files, step: Step::Files });
+        let mut snapshot = snapshot.map(|bytes| FileReplacement::new(path, bytes));
+        files.extend(snapshot.take_if(|_| segment.aborted() == 0));
+        self.current = Some(Seal { segment: Some(number), files, snapshot, step: Step::Files });
     }
 
     fn advance(&mut self, cx: &mut Context<'_>) {
@@ -175,6 +180,11 @@ impl Sealer {
         match (&seal.step, result) {
             (Step::Files, result) => {
                 seal.files.front_mut().expect("an op belongs to a file").on_done(result);
+                None
+            }
+            (Step::SyncingDir, Ok(_)) if seal.snapshot.is_some() => {
+                seal.files.extend(seal.snapshot.take());
+                seal.step = Step::Files;
                 None
             }
             (Step::SyncingDir, Ok(_)) => {

@@ -1,6 +1,8 @@
 //! A segment's sparse offset and time indexes, in the format of their files (`format::index`).
 
-use crate::format::index::{self, IndexBuilder, TimeEntry};
+use std::ops::Range;
+
+use crate::format::index::{self, IndexBuilder, OffsetEntry, TimeEntry};
 use crate::io::prefetch::prefetch;
 use crate::log::config::LogConfig;
 use crate::types::{Offset, WallMs};
@@ -153,10 +155,10 @@ impl SegmentIndex {
         Some(index::floor_offset(entries, relative).map_or(0, |entry| u64::from(entry.pos)))
     }
 
-    /// The positions of the indexed batches, if the entries are cached.
-    pub fn positions(&self) -> Option<Vec<u32>> {
-        let (entries, _) = self.entries()?;
-        Some(index::offset_entries(entries).map(|entry| entry.pos).collect())
+    /// The entries for the batches that start within `bytes`, if the entries are cached.
+    pub fn entries_in(&self, bytes: Range<u64>) -> impl DoubleEndedIterator<Item = OffsetEntry> {
+        let (before_end, _) = index::split_at_pos(self.entries().unwrap_or_default().0, bytes.end);
+        index::offset_entries(index::split_at_pos(before_end, bytes.start).1)
     }
 
     /// The entry at which a search for `timestamp` starts: the timestamp of the batch with the

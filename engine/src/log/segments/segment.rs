@@ -1,7 +1,10 @@
 //! One segment: the state that all parts share, and a struct for each part that keeps its own
 //! per-segment state. Any part may read those structs, but only the owner changes them.
 
+use std::ops::Range;
+
 use super::index::{IndexPoint, SegmentIndex};
+use crate::format::batch_check::CheckScope;
 use crate::format::checksum::crc32c;
 use crate::format::txn_index::{self, AbortedTxn, TXN_ENTRY_LEN};
 use crate::io::FileId;
@@ -13,6 +16,7 @@ use crate::log::durable::progress::Progress;
 use crate::log::files::log_file::LogFile;
 use crate::log::prealloc::space::PreallocSpace;
 use crate::log::retention::age::FileAge;
+use crate::log::unchecked::UncheckedBytes;
 use crate::policy::roll::RollState;
 use crate::types::{Offset, WallMs};
 
@@ -50,8 +54,7 @@ pub(in crate::log) struct SegmentInit {
     pub aborted_rows: Option<Vec<u8>>,
     /// Their checksum, if `aborted_rows` is `None`.
     pub aborted_crc: u32,
-    /// The offset range of a missing segment between this one and the next.
-    pub missing_after: Option<(Offset, Offset)>,
+
     /// The producer snapshot at the segment's end, if it is still to be written.
     pub snapshot: Option<Vec<u8>>,
 }
@@ -92,7 +95,7 @@ impl SegmentInit {
             aborted: 0,
             aborted_rows: None,
             aborted_crc: 0,
-            missing_after: None,
+
             snapshot: None,
         }
     }
@@ -122,6 +125,7 @@ pub(in crate::log) struct Segment {
     file: LogFile,
     space: PreallocSpace,
     damage: SegmentDamage,
+    unchecked: UncheckedBytes,
     age: FileAge,
     /// The number of transactions that the segment's markers abort, staged ones included.
     aborted: u64,
@@ -148,7 +152,8 @@ impl Segment {
             progress: Progress::on_disk(init.end),
             file: LogFile::new(init.file, init.is_file_missing),
             space: PreallocSpace::default(),
-            damage: SegmentDamage::new(init.damage, init.missing_after),
+            damage: SegmentDamage::new(init.damage),
+            unchecked: UncheckedBytes::new(init.base.get(), init.end.pos),
             age: FileAge::default(),
             aborted: init.aborted,
             aborted_rows: init.aborted_rows,
@@ -202,6 +207,32 @@ impl Segment {
 
     pub fn damage_mut(&mut self) -> &mut SegmentDamage {
         &mut self.damage
+    }
+
+    #[inline]
+    pub fn unchecked(&self) -> &UncheckedBytes {
+        &self.unchecked
+    }
+
+    pub fn unchecked_mut(&mut self) -> &mut UncheckedBytes {
+        &mut self.unchecked
+    }
+
+    /// The damage that takes all of the segment, whose file may then be missing.
+    #[inline]
+    pub fn whole_damage(&self) -> Option<Damage> {
+        let is_whole = |it: &Damage| it.pos == 0 && it.end_pos >= self.progress.staged().pos;
+        self.damage.ranges().first().copied().filter(is_whole)
+    }
+
+    /// The scope of a check of `bytes`. Unflushed bytes stay out of it if they can, because a
+    /// failed flush may have lost them.
+    pub fn check_scope(&self, bytes: Range<u64>) -> CheckScope {
+        let (flushed, written) = (self.progress.flushed(), self.progress.written());
+        let Mark { end, pos } = if bytes.end <= flushed.pos { flushed } else { written };
+        let end_pos = self.damage.next_or(bytes.start, pos);
+        let end = self.damage.at(end_pos).map_or(end, |damage| damage.first).get();
+        CheckScope { bytes, next: None, end_pos, end, epochs: Vec::new() }
     }
 
     pub fn age(&self) -> &FileAge {
@@ -319,6 +350,7 @@ impl Segment {
             file,
             space,
             damage: _,
+            unchecked: _,
             age: _,
             aborted: _,
             aborted_rows: _,

@@ -9,14 +9,16 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::io::buffers::{DIRECT_BLOCK, DIRECT_CHUNK_BYTES, HUGE_PAGE_BYTES};
 use crate::io::buffers::{Pool, SharedSlice, Window, blocks_around};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
-use crate::log::SharedFile;
+use crate::log::{LoadCheck, SharedFile};
 use crate::shard::context::Context;
 use crate::shard::disk::ReadSize;
 use crate::shard::event_loop::label::Label;
+use crate::types::Handle;
 
 /// The largest single read into a response, so that fetches share the budget fairly.
 pub(in crate::shard) const STEP_BYTES: u32 = 1 << 20;
@@ -26,11 +28,22 @@ pub(in crate::shard) fn load_bytes_max(file: &SharedFile) -> u64 {
     (if file.is_direct() { DIRECT_CHUNK_BYTES } else { HUGE_PAGE_BYTES }) as u64
 }
 
+/// The bytes of a [`RangePart::Missing`] that are to be loaded.
+#[derive(Debug)]
+pub(in crate::shard) struct LoadOrder {
+    pub drive: usize,
+    pub file: SharedFile,
+    pub range: Range<u64>,
+    /// A check that runs with a load into the page cache, and the partition that gets its result.
+    pub check: Option<(Handle, Arc<LoadCheck>)>,
+}
+
 #[derive(Debug)]
 pub(in crate::shard) struct Load {
     drive: usize,
     file: SharedFile,
     range: Range<u64>,
+    check: Option<(Handle, Arc<LoadCheck>)>,
     /// The op, until it is submitted.
     op: RefCell<Option<Op>>,
     is_awaited: Cell<bool>,
@@ -47,6 +60,12 @@ pub(in crate::shard) enum LoadError {
     Unreadable(Range<u64>),
     FileEndsAt(u64),
     Failed(Errno),
+}
+
+impl LoadError {
+    pub(in crate::shard) fn of(errno: Errno, bytes: Range<u64>) -> LoadError {
+        if errno == Errno::EIO { LoadError::Unreadable(bytes) } else { LoadError::Failed(errno) }
+    }
 }
 
 impl Load {
@@ -199,53 +218,36 @@ impl DiskReads {
         parts
     }
 
-    /// Queues the load of a [`RangePart::Missing`] that no fetch waits for yet.
-    pub fn read_ahead<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        drive: usize,
-        file: &SharedFile,
-        range: Range<u64>,
-    ) {
-        self.ahead_bytes += range.end - range.start;
-        let load = self.add(cx, drive, file, range);
-        self.queue(drive).ahead.push_back(load);
+    /// Queues a load that no fetch waits for yet.
+    pub fn read_ahead<I: Io>(&mut self, cx: &mut Context<'_, I>, order: LoadOrder) {
+        self.ahead_bytes += order.range.end - order.range.start;
+        let load = self.add(cx, order);
+        self.queue(load.drive).ahead.push_back(load);
     }
 
-    /// Queues the load of a [`RangePart::Missing`] for a fetch.
-    pub fn demand<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        drive: usize,
-        file: &SharedFile,
-        range: Range<u64>,
-    ) -> Rc<Load> {
-        let load = self.add(cx, drive, file, range);
+    /// Queues a load for a fetch.
+    pub fn demand<I: Io>(&mut self, cx: &mut Context<'_, I>, order: LoadOrder) -> Rc<Load> {
+        let load = self.add(cx, order);
         load.is_awaited.set(true);
-        self.queue(drive).awaited.push_back(Queued::Load(Rc::clone(&load)));
+        self.queue(load.drive).awaited.push_back(Queued::Load(Rc::clone(&load)));
         load
     }
 
     /// The caller has checked that the pool has the memory.
-    fn add<I: Io>(
-        &mut self,
-        cx: &mut Context<'_, I>,
-        drive: usize,
-        file: &SharedFile,
-        range: Range<u64>,
-    ) -> Rc<Load> {
+    fn add<I: Io>(&mut self, cx: &mut Context<'_, I>, order: LoadOrder) -> Rc<Load> {
+        let LoadOrder { drive, file, range, check } = order;
         cx.metrics.count(|sum| sum.fetch_bytes_cold += range.end - range.start);
         let op = if file.is_direct() {
             let (pos, len) = blocks_around(range.start, range.end - range.start);
             let into = cx.pool.window_past_bound(len as usize);
             Op::Read { file: file.id(), pos, max: len as u32, into }
         } else {
-            Op::ReadAhead { file: file.id(), pos: range.start, len: len_of(&range) }
+            let visitor = check.clone().map(|(_, check)| check as _);
+            Op::ReadAhead { file: file.id(), pos: range.start, len: len_of(&range), visitor }
         };
         let (is_awaited, waiters, result) = Default::default();
         let op = RefCell::new(Some(op));
-        let load =
-            Rc::new(Load { drive, file: file.clone(), range, op, is_awaited, waiters, result });
+        let load = Rc::new(Load { drive, file, range, check, op, is_awaited, waiters, result });
         self.loads.insert(load.key(), Rc::clone(&load));
         load
     }
@@ -296,6 +298,11 @@ impl DiskReads {
             cx.events.submit(load.op.take().expect("it is queued"), Label::Load(number as u32));
             self.in_flight[number] = Some(load);
         }
+    }
+
+    /// The check of a submitted load.
+    pub fn check_of(&self, number: u32) -> Option<&(Handle, Arc<LoadCheck>)> {
+        self.in_flight[number as usize].as_ref()?.check.as_ref()
     }
 
     /// Handles the completion of a load's op. Returns the fetches that waited, if it has ended.

@@ -98,9 +98,9 @@ fn stage_marker<I: Io>(
     let has_been_full = refs.partitions.skips_needless_markers();
     let skipped = refs.partitions.with(handle, |open| {
         // An earlier process may have forgotten the producer too. But damage may only hide it.
-        let is_older = producer_id < open.first_new_producer() && open.log().damage().0 == 0;
+        let is_forgotten = has_been_full || producer_id < open.first_new_producer();
         let log = open.log_mut();
-        ((has_been_full || is_older) && log.skip_marker(marker)).then(|| log.durable_end())
+        (is_forgotten && log.damage().0 == 0 && log.skip_marker(marker)).then(|| log.durable_end())
     });
     if let Some(Some(end)) = skipped {
         return Ok((false, end));

@@ -234,6 +234,11 @@ impl<I: Io> EventLoop<I> {
         self.io.is_resident(file, pos, len)
     }
 
+    /// Returns true if an open file has lost its last name. Never blocks.
+    pub fn is_unlinked(&self, file: FileId) -> bool {
+        self.io.is_unlinked(file)
+    }
+
     /// Has the range dropped from the page cache soon, or returns false. Never blocks.
     pub fn drop_cached_range(&mut self, file: FileId, range: std::ops::Range<u64>) -> bool {
         self.io.drop_cached_range(file, range)

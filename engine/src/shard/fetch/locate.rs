@@ -54,6 +54,9 @@ impl Fetches {
                 return done.map_or(Poll::Pending, |done| self.on_read(refs, fetch, done));
             }
             Phase::AwaitingReadBudget { at, have } => return self.read_part(refs, fetch, at, have),
+            Phase::Checking { at, has_head } => {
+                return self.resume_check(refs, fetch, at, has_head, done);
+            }
             Phase::AwaitingMemory | Phase::AwaitingLoads => {
                 return self.begin_response(refs, fetch);
             }

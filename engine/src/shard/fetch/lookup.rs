@@ -114,6 +114,10 @@ pub(super) fn poll_lookup_unless<I: Io, L: Lookup>(
         }
         let mut into = cx.pool.window_past_bound(max as usize);
         if !cx.events.read_cached(file, pos, max, &mut into) {
+            // Some file systems do not support `RWF_NOWAIT`.
+            if !log.config().direct && !cx.events.is_resident(file, pos, max) {
+                log.note_cache_miss(file, pos);
+            }
             break;
         }
         cx.work.charge(cost::copy(into.len()));
@@ -154,5 +158,7 @@ pub(super) fn lost_index_error(lost: LostIndex) -> RequestError {
 /// The retriable error for a read that has failed, and whose damage is not listed.
 pub(super) fn read_error(log: &Partition) -> RequestError {
     let dir = log.dir().display();
-    RequestError::storage(format!("{dir}: the drive has failed a read; the server's log says more"))
+    RequestError::storage(format!(
+        "{dir}: a read has failed or got damaged bytes; the server's log says more"
+    ))
 }

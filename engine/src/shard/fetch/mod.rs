@@ -8,6 +8,7 @@
 //! | `remote/`       | finds them in the object store, through the chunk cache    |
 //! | `wait.rs`       | long polling                                               |
 //! | `source.rs`     | chooses where the records come from, and loads cold ones   |
+//! | `check.rs`      | checks the batches that come from the drive                |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
 //! | `kafka/`        | Kafka's envelope and fetch sessions                        |
@@ -21,6 +22,7 @@
 pub(super) mod remote;
 pub(super) mod search;
 
+mod check;
 mod envelope;
 mod kafka;
 mod locate;
@@ -236,6 +238,9 @@ impl Fetches {
 
     /// Handles the completion of a load's operation, and resumes the fetches that waited for it.
     pub fn load_done<I: Io>(&mut self, refs: &mut ShardRefs<'_, I>, number: u32, done: Completion) {
+        if let Some((handle, check)) = self.disk_reads.check_of(number) {
+            refs.partitions.with(*handle, |open| open.log_mut().end_load(check));
+        }
         for id in self.disk_reads.done(&mut refs.cx, number, done) {
             if let Some(Task::Fetch(fetch)) = self.tasks.get(id)
                 && fetch.awaited.take_if(|load| load.has_ended()).is_some()

@@ -6,10 +6,11 @@ use std::ops::Range;
 use std::task::{Poll, ready};
 
 use super::Fetches;
+use super::check::CheckFailure;
 use super::locate::HOLD_TIMEOUT;
 use super::part::Source;
 use super::request::{Fetch, Phase};
-use super::source::{NotLoaded, cache_or_disk, note_sent, stream_if_large};
+use super::source::{NotLoaded, note_sent, stream_if_large};
 use super::tasks::Task;
 use crate::io::buffers::{SharedSlice, Window};
 use crate::io::send_path::SendPath;
@@ -47,11 +48,11 @@ impl Fetches {
             fetch.envelope.seal(&fetch.results);
             self.choose_sources(refs, fetch);
         }
-        stream_if_large(fetch, refs.cx.pool, self.chunks.as_deref());
+        stream_if_large(fetch, refs.cx.pool);
         let has_loaded = fetch.draft.has_cold_parts;
         if has_loaded {
             match ready!(self.poll_cold_parts(refs, fetch)) {
-                Ok(()) => stream_if_large(fetch, refs.cx.pool, self.chunks.as_deref()),
+                Ok(()) => stream_if_large(fetch, refs.cx.pool),
                 Err(NotLoaded::LacksMemory) => return self.await_memory(refs, fetch),
                 Err(NotLoaded::Failed { at, error }) => {
                     return self.load_failed(refs, fetch, at, error);
@@ -153,6 +154,19 @@ impl Fetches {
                 window.extend_from_slice(&piece);
             }
             let Some(at) = fetch.envelope.next_part(from, &fetch.results) else { break };
+            if fetch.results[at].records().is_some_and(|(range, _)| !range.is_checked) {
+                match self.poll_check(refs, fetch, at, None) {
+                    Poll::Ready(Ok(())) => {}
+                    Poll::Ready(Err(failure)) => {
+                        return self.check_failed(refs, fetch, at, failure);
+                    }
+                    Poll::Pending => {
+                        (fetch.phase, fetch.draft.window) =
+                            (Phase::Checking { at, has_head: false }, Some(window));
+                        return Poll::Pending;
+                    }
+                }
+            }
             let result = &fetch.results[at];
             from = at + 1;
             fetch.envelope.write_part(at, fetch.spec.parts[at].handle, result, &mut window);
@@ -211,10 +225,55 @@ impl Fetches {
             self.set_source(refs, fetch, at, Source::CopyFromCache);
             return self.assemble(refs, fetch, window, at + 1);
         }
-        let source = cache_or_disk(refs, range);
-        self.set_source(refs, fetch, at, source);
-        fetch.draft.window = Some(window);
-        self.read_part(refs, fetch, at, 0)
+        let is_cached = refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+        if !is_cached {
+            let (file, pos) = (range.file.id(), range.pos);
+            refs.partitions
+                .with(fetch.spec.parts[at].handle, |it| it.log_mut().note_cache_miss(file, pos));
+        }
+        self.set_source(
+            refs,
+            fetch,
+            at,
+            if is_cached { Source::CopyFromCache } else { Source::CopyFromDisk },
+        );
+        (fetch.phase, fetch.draft.window) = (Phase::Checking { at, has_head: true }, Some(window));
+        self.resume_check(refs, fetch, at, true, None)
+    }
+
+    /// Continues the check of a part, and then the response.
+    pub(super) fn resume_check<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+        has_head: bool,
+        done: Option<Completion>,
+    ) -> Poll<Response> {
+        if !fetch.records(at).0.is_checked
+            && let Err(failure) = ready!(self.poll_check(refs, fetch, at, done))
+        {
+            return self.check_failed(refs, fetch, at, failure);
+        }
+        if has_head {
+            return self.read_part(refs, fetch, at, 0);
+        }
+        let window = fetch.draft.window.take().expect("no read has it");
+        self.assemble(refs, fetch, window, at)
+    }
+
+    #[cold]
+    fn check_failed<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+        failure: CheckFailure,
+    ) -> Poll<Response> {
+        match failure {
+            CheckFailure::Refused => self.start_again(refs, fetch, at),
+            CheckFailure::Read(error) => self.load_failed(refs, fetch, at, error),
+        }
     }
 
     /// Submits a read for the rest of a part, of which `have` bytes are read. Cold reads proceed in
@@ -270,14 +329,11 @@ impl Fetches {
         if matches!(done.result, Err(Errno::EIO)) {
             return self.retry_around(refs, fetch, at, pos..pos + u64::from(max));
         }
-        if matches!(done.result, Ok(Outcome::Bytes(0)))
-            && let Some(cache) = &mut self.chunks
-            && cache.discard(&mut refs.cx, fetch.records(at).0.file.id())
-        {
-            return Poll::Ready(read_failed(fetch, at, pos, "the cached chunk is unreadable"));
-        }
+
         let got = match done.result {
-            Ok(Outcome::Bytes(0)) => return Poll::Ready(file_ended(refs, fetch, at, pos)),
+            Ok(Outcome::Bytes(0)) => {
+                return self.load_failed(refs, fetch, at, LoadError::FileEndsAt(pos));
+            }
             Ok(Outcome::Bytes(bytes)) => bytes,
             Err(errno) if errno.is_transient() => 0,
             other => return Poll::Ready(read_failed(fetch, at, pos, &format!("{other:?}"))),
@@ -299,6 +355,14 @@ impl Fetches {
     ) -> Poll<Response> {
         Poll::Ready(match error {
             LoadError::Unreadable(bytes) => return self.retry_around(refs, fetch, at, bytes),
+            LoadError::FileEndsAt(pos)
+                if self
+                    .chunks
+                    .as_mut()
+                    .is_some_and(|it| it.discard(&mut refs.cx, fetch.records(at).0.file.id())) =>
+            {
+                read_failed(fetch, at, pos, "the cached chunk is unreadable")
+            }
             LoadError::FileEndsAt(pos) => file_ended(refs, fetch, at, pos),
             LoadError::Failed(errno) => {
                 read_failed(fetch, at, fetch.records(at).0.pos, &errno.to_string())
@@ -306,8 +370,7 @@ impl Fetches {
         })
     }
 
-    /// Starts a fetch again after `EIO` in the records of a part. That part then waits for its
-    /// log's inspection, or for a new download, and the others are served.
+    /// Reports `EIO` in the records of a part, and starts the fetch again.
     #[cold]
     fn retry_around<I: Io>(
         &mut self,
@@ -320,10 +383,21 @@ impl Fetches {
         if !self.discard_chunk(refs, range.file.id()) {
             refs.partitions.with(handle, |open| open.log_mut().read_failed(range.segment, bytes));
         }
+        self.start_again(refs, fetch, at)
+    }
+
+    /// Starts a fetch again after a fault in part `at`. That part then waits for its log's
+    /// inspection, or for a new download, and the others are served.
+    fn start_again<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        fetch: &mut Fetch,
+        at: usize,
+    ) -> Poll<Response> {
         fetch.read_errors += 1;
         let now = refs.cx.events.now();
         if fetch.read_errors >= READ_ERRORS_MAX || now.since(fetch.arrived) >= HOLD_TIMEOUT {
-            fetch.unreadable.push(handle);
+            fetch.unreadable.push(fetch.spec.parts[at].handle);
         }
         fetch.clear_results();
         fetch.restart(now);

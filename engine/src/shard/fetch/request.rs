@@ -13,14 +13,15 @@
 //!   v
 //! (assembling) <--> AwaitingMemory       the buffer pool is exhausted
 //!   |    ^     <--> AwaitingLoads        cold records are read into a cache
+//!   |    |     <--> Checking             batches from the drive are checked
 //!   |    `--------> Reading <--> AwaitingReadBudget
 //!   v
 //! the response
 //! ```
 //!
 //! A fetch that lacks a remote chunk waits like a long poll, but for its [`RemoteWait`] instead of
-//! its deadline. So does one whose log is being inspected. After a read error, a fetch starts again
-//! with `Locating`.
+//! its deadline. So does one whose log is being inspected. After a read error or a failed check, a
+//! fetch starts again with `Locating`.
 //!
 //! `locate.rs` runs `Locating`, `wait.rs` the long poll, and `reply.rs` the rest.
 
@@ -28,6 +29,7 @@ use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 use std::task::Poll;
 
+use super::check::PartCheck;
 use super::envelope::Envelope;
 use super::part::{Observation, PartResult, Source};
 use super::remote::by_offset::RemoteLookup;
@@ -81,6 +83,12 @@ pub(super) enum Phase {
     },
     AwaitingMemory,
     AwaitingLoads,
+    /// The batches of part `at` are being checked. With `has_head`, the response has all before
+    /// them.
+    Checking {
+        at: usize,
+        has_head: bool,
+    },
 }
 
 /// The lookup that is running for the [`NextPart`].
@@ -132,6 +140,7 @@ pub(super) struct Draft {
     pub cold_parts: Vec<(usize, Vec<RangePart>)>,
     /// The pool memory of the direct loads that this fetch has started.
     pub load_bytes: usize,
+    pub check: PartCheck,
 }
 
 impl Draft {
@@ -364,6 +373,12 @@ impl Fetch {
     pub fn set_source(&mut self, at: usize, new: Source) {
         if let PartResult::Range { source, .. } = &mut self.results[at] {
             *source = new;
+        }
+    }
+
+    pub fn set_checked(&mut self, at: usize, is_checked: bool) {
+        if let PartResult::Range { range, .. } = &mut self.results[at] {
+            range.is_checked = is_checked;
         }
     }
 

@@ -9,31 +9,38 @@
 //! With `--cold-reads dontcache`, a part that was not read ahead is read from the disk into the
 //! response. So is one that the kernel evicts again before it is sent.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::task::Poll;
 
 use super::Fetches;
 use super::part::{PartResult, Source};
-use super::remote::cache::ChunkCache;
+
 use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};
 use crate::io::send_path::SendPath;
 use crate::log::{FileRange, SharedFile};
-use crate::shard::cold_reads::loads::{LoadError, RangePart, load_bytes_max};
+use crate::shard::cold_reads::loads::{LoadError, LoadOrder, RangePart, load_bytes_max};
 use crate::shard::cold_reads::read_ahead::{
     LOOKUP_BYTES, ReadAheadLimits, SentRange, needed_around,
 };
 use crate::shard::config::ColdReads;
 use crate::shard::connections::refill::REFILL_BYTES;
+use crate::shard::context::Context;
+use crate::shard::partitions::Partitions;
 use crate::shard::refs::ShardRefs;
-use crate::types::Micros;
+use crate::types::{Handle, Micros};
 
-/// A range this short at the end of a log was just written, and is assumed to be cached.
+/// A range this short and this young at the end of a log is assumed to be cached.
 const TAIL_BYTES: u64 = 64 << 10;
+const TAIL_AGE: Micros = Micros(5_000_000);
 
-fn is_tail(range: &FileRange) -> bool {
-    range.at_end && range.len <= TAIL_BYTES
+fn is_tail(range: &FileRange, now: Micros) -> bool {
+    range.at_end
+        && range.len <= TAIL_BYTES
+        && range.appended_at > Micros(0)
+        && now.since(range.appended_at) <= TAIL_AGE
 }
 
 /// The reason why the cold parts of a fetch are not loaded.
@@ -60,7 +67,7 @@ impl Fetches {
             let handle = fetch.spec.parts[at].handle;
             refs.partitions.with(handle, |partition| partition.count_fetched(range.len, now));
             let log = refs.partitions.log_even_if_deleted(handle);
-            if self.chunks.as_ref().is_some_and(|cache| cache.owns(range.file.id())) {
+            if range.is_remote() {
                 refs.cx.metrics.count(|sum| sum.remote_fetch_bytes += range.len);
             }
             let unwritten = log.map_or(0, |log| fetch.split_unwritten(at, log));
@@ -71,7 +78,7 @@ impl Fetches {
             let is_cached = refs.cx.config.fetch.cold_reads == ColdReads::Cached;
             let may_try = Some(at) == last
                 && !is_large(fetch)
-                && (is_cached && !is_lagging || is_tail(range));
+                && (is_cached && !is_lagging || is_tail(range, now));
             let bytes = range.pos..range.pos + range.len;
             let source = if range.len == 0 {
                 Source::Memory(Vec::new())
@@ -102,6 +109,11 @@ impl Fetches {
         source: Source,
     ) {
         let is_cold = matches!(source, Source::Cold | Source::CopyFromDisk);
+        if is_cold {
+            // A load into the page cache notes its own bytes.
+            let is_loaded = matches!(source, Source::Cold) && !fetch.records(at).0.file.is_direct();
+            self.note_cold(refs, fetch, at, is_loaded);
+        }
         fetch.set_source(at, source);
         let ((range, source), handle) = (fetch.records(at), fetch.spec.parts[at].handle);
         if matches!(source, Source::CopyFromDisk) {
@@ -141,16 +153,31 @@ impl Fetches {
         let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
         let Some(ahead) = state.advance(sent, &limits) else { return };
         for part in self.disk_reads.parts(pool, file, ahead) {
-            let RangePart::Missing(range) = part else { continue };
-            let len = range.end - range.start;
-            if file.is_direct() || !refs.cx.events.is_resident(file.id(), range.start, len as u32) {
+            let RangePart::Missing(bytes) = part else { continue };
+            let len = bytes.end - bytes.start;
+            if file.is_direct() || !refs.cx.events.is_resident(file.id(), bytes.start, len as u32) {
                 if spares_cache {
-                    state.loaded().add(handle, file.id(), range.clone());
+                    state.loaded().add(handle, file.id(), bytes.clone());
                 }
-                let drive = refs.partitions.drive(handle);
-                self.disk_reads.read_ahead(&mut refs.cx, drive, file, range);
+                let order = Self::load_order(&refs.cx, refs.partitions, handle, range, bytes);
+                self.disk_reads.read_ahead(&mut refs.cx, order);
             }
         }
+    }
+
+    /// Prepares a load of `bytes` from the file of `range`, which need a check from then on.
+    fn load_order<I: Io>(
+        cx: &Context<'_, I>,
+        partitions: &mut Partitions,
+        handle: Handle,
+        range: &FileRange,
+        bytes: Range<u64>,
+    ) -> LoadOrder {
+        let is_checked = !cx.config.fetch.is_unchecked && !range.is_remote();
+        let begin =
+            || partitions.with(handle, |it| it.log_mut().begin_load(range, bytes.clone()))?;
+        let check = is_checked.then(begin).flatten().map(|check| (handle, check));
+        LoadOrder { drive: partitions.drive(handle), file: range.file.clone(), range: bytes, check }
     }
 
     fn read_ahead_limits(
@@ -214,6 +241,7 @@ impl Fetches {
             } else {
                 page_cache_source(refs, fetch, at, false)
             };
+            self.note_cold(refs, fetch, at, !matches!(source, Source::CopyFromDisk));
             fetch.set_source(at, source);
         }
         Poll::Ready(Ok(()))
@@ -242,16 +270,23 @@ impl Fetches {
             return false;
         }
         fetch.draft.load_bytes = bytes;
-        for (at, FileRange { file, pos, len, .. }) in cold {
+        for (at, range @ FileRange { file, pos, len, .. }) in cold {
             let mut parts = self.disk_reads.parts(pool, file, *pos..pos + len);
             for part in &mut parts {
                 match part {
                     RangePart::Cached(_) => {}
                     RangePart::Loading(load, _) => self.disk_reads.prioritize(load),
-                    RangePart::Missing(range) => {
-                        let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
-                        let load = self.disk_reads.demand(&mut refs.cx, drive, file, range.clone());
-                        *part = RangePart::Loading(load, range.clone());
+                    RangePart::Missing(bytes) => {
+                        let (handle, bytes) = (fetch.spec.parts[at].handle, bytes.clone());
+                        let order = Self::load_order(
+                            &refs.cx,
+                            refs.partitions,
+                            handle,
+                            range,
+                            bytes.clone(),
+                        );
+                        *part =
+                            RangePart::Loading(self.disk_reads.demand(&mut refs.cx, order), bytes);
                     }
                 }
             }
@@ -268,7 +303,7 @@ fn is_large(fetch: &Fetch) -> bool {
 /// Has the parts of a large response read while it is being sent, so that slow consumers cannot
 /// take the pool. Parts of direct files and uncached ones are read ahead of the response while
 /// half of the pool is free, because that is faster, and an error still gets a response.
-pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool, chunks: Option<&ChunkCache>) {
+pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool) {
     if !is_large(fetch) || !fetch.draft.cold_parts.is_empty() {
         return;
     }
@@ -277,9 +312,7 @@ pub(super) fn stream_if_large(fetch: &mut Fetch, pool: &Pool, chunks: Option<&Ch
         let PartResult::Range { range, source, .. } = result else { continue };
         let is_streamed = match source {
             // A chunk cannot be evicted while a response holds its file.
-            Source::CopyFromCache => {
-                is_scarce || !chunks.is_some_and(|it| it.owns(range.file.id()))
-            }
+            Source::CopyFromCache => is_scarce || !range.is_remote(),
             Source::CopyFromDisk => is_scarce,
             // A response does not throw its own loads away.
             Source::Memory(_) => is_scarce && fetch.draft.load_bytes == 0,
@@ -333,8 +366,8 @@ fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
     range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
 }
 
-pub(super) fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Source {
-    let is_cached =
-        is_tail(range) || refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
+fn cache_or_disk<I: Io>(refs: &mut ShardRefs<'_, I>, range: &FileRange) -> Source {
+    let is_cached = is_tail(range, refs.cx.events.now())
+        || refs.cx.events.is_resident(range.file.id(), range.pos, range.len as u32);
     if is_cached { Source::CopyFromCache } else { Source::CopyFromDisk }
 }

@@ -20,6 +20,9 @@ use crate::shard::context::Context;
 use crate::shard::disk::OpOwner;
 use crate::types::{Handle, Micros, Offset};
 
+/// Appends to a deleted segment are acked for at most this long.
+const LINK_CHECK_INTERVAL: Micros = Micros(1_000_000);
+
 /// Each partition warns at most this often of records older than `retention.ms`.
 const OLD_RECORDS_WARNED_EVERY: Micros = Micros(60_000_000);
 
@@ -76,6 +79,8 @@ pub(crate) struct OpenPartition {
     closing: Closing,
     /// The control thread knows that a write or flush failed.
     is_poison_reported: bool,
+    /// The time from which the next visit checks that the active segment still has its name.
+    link_check_at: Micros,
     /// The number of the log's operations in flight.
     in_flight: u32,
 }
@@ -120,6 +125,7 @@ impl OpenPartition {
             old_records_warned: Micros(0),
             closing: Closing::No,
             is_poison_reported: false,
+            link_check_at: Micros(0),
             in_flight: 0,
             log,
         }
@@ -419,6 +425,15 @@ impl OpenPartition {
             self.log.set_copied_end(self.copy.copied);
         }
         prepare_recovered(&mut self.log, self.copy.has_remote_acks);
+    }
+
+    /// Stops the appends to a segment that was deleted from outside. Call this before each plan.
+    #[inline]
+    pub(super) fn check_link<I: Io>(&mut self, cx: &Context<'_, I>, now: Micros) {
+        if now >= self.link_check_at && self.closing == Closing::No {
+            self.link_check_at = now.plus(LINK_CHECK_INTERVAL);
+            self.log.poison_if_deleted(now, |file| cx.events.is_unlinked(file));
+        }
     }
 
     /// Publishes the offsets, and tells the control thread what it must know.

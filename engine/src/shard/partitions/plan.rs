@@ -150,6 +150,7 @@ impl Partitions {
             return;
         };
         partition.retain_if_due(now, wall, cx.config.retention_interval);
+        partition.check_link(cx, now);
         if self.free_space.has_change() {
             partition.log_mut().set_space_low(self.free_space.is_low(self.free_space.dir_of(slot)));
         }

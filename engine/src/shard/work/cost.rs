@@ -43,6 +43,11 @@ pub fn copy(bytes: usize) -> u64 {
     bytes as u64 / 4
 }
 
+/// Checking the batches in bytes that are in memory.
+pub fn check(bytes: usize) -> u64 {
+    bytes as u64 / 8
+}
+
 /// Encrypting or decrypting bytes, with the two copies inside rustls.
 pub fn cipher(bytes: usize) -> u64 {
     3 * copy(bytes)

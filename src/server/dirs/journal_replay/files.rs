@@ -50,6 +50,13 @@ impl JournalBytes {
         read_while(fs, path, |_| FILE_BYTES_MAX)
     }
 
+    /// The readable bytes of a file, which a replay takes for a damaged one.
+    pub fn read_as_damaged<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult<Vec<u8>> {
+        let mut bytes = JournalBytes::read(fs, path)?.bytes;
+        journal::mark_damaged(&mut bytes);
+        Ok(bytes)
+    }
+
     /// The position of the first unreadable block that may be part of a commit.
     pub fn hiding_block(&self) -> Option<u64> {
         self.unreadable

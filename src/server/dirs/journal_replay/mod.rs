@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use super::{DataDirs, DirResult, FoundPartition, Unservable};
+use super::{DataDirs, DirResult, FoundPartition, PartitionName, Unservable};
 use crate::format::journal::{DIR_NAME, JournalFile, PartitionKey};
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
@@ -26,7 +26,9 @@ use crate::log::datadir::io;
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
 use crate::types::Offset;
 use files::read_live;
-use segments::{Replay, Replayed, Resolver, Target};
+use segments::{Replay, Replayed, Resolver};
+
+pub(super) use segments::Target;
 
 pub(super) use files::{JournalBytes, list, remove_if_empty};
 
@@ -35,6 +37,11 @@ pub(crate) struct ReplayThreads {
     pub count: usize,
     /// Empty in the simulator, whose files no other thread can reach.
     pub cpus: Vec<usize>,
+}
+
+impl ReplayThreads {
+    /// The calling thread alone.
+    pub const NONE: &ReplayThreads = &ReplayThreads { count: 1, cpus: Vec::new() };
 }
 
 #[derive(Copy, Clone)]
@@ -62,13 +69,7 @@ impl ReplayedJournal {
                 let place = topic.and_then(|topic| dirs.previous_place(&topic.name, key.index));
                 place.is_some() && place != dirs.number(at)
             };
-            // The replay reports any error.
-            let paths = list(fs, &dirs.online(at)?.path().join(DIR_NAME)).ok()??;
-            Some(paths.iter().filter_map(|path| read_live(fs, path).ok()).any(|bytes| {
-                let file = JournalFile::parse(&bytes).unwrap_or_default();
-                let keys: BTreeSet<_> = file.entries().map(|entry| entry.head.partition).collect();
-                keys.into_iter().any(is_elsewhere)
-            }))
+            Some(has_entry_of(fs, dirs.online(at)?.path(), is_elsewhere))
         };
         let mut order: Vec<usize> = (0..dirs.dirs.len()).collect();
         if order.len() > 1 {
@@ -87,8 +88,6 @@ impl ReplayedJournal {
         unservable: &Unservable,
     ) -> DirResult<Option<ReplayedJournal>> {
         let Some(data_dir) = dirs.online(at) else { return Ok(None) };
-        let dir = data_dir.path().join(DIR_NAME);
-        let Some(files) = list(fs, &dir)? else { return Ok(None) };
         let by_key = topics_by_key(file);
         let resolve = |partition: PartitionKey| {
             let Some(topic) = by_key.get(&PartitionKey { index: 0, ..partition }) else {
@@ -99,19 +98,46 @@ impl ReplayedJournal {
                 Some(why) => Err(why.clone()),
                 None => dirs.locate(file, topic, index).map(|dir| dir.log_dir(name, index)),
             };
-            Some(Target { topic: name.clone(), dir, end: 0, epoch: -1 })
+            Some(Target { topic: name.clone(), dir, end: 0 })
         };
-        let started = fs.io.now();
-        let replayed = replay(fs, threads, &dir, files, &resolve)?;
+        ReplayedJournal::of_dir(fs, threads, data_dir.path(), &resolve, false)
+    }
+
+    /// Replays the journal of a data directory, if it has one. With `accepts_loss`, an unreadable
+    /// block counts as damage instead of failing the replay.
+    pub(super) fn of_dir<I: Io>(
+        fs: &mut BlockingFs<'_, I>,
+        threads: &ReplayThreads,
+        data_dir: &Path,
+        resolve: Resolver<'_>,
+        accepts_loss: bool,
+    ) -> DirResult<Option<ReplayedJournal>> {
+        let (dir, started) = (data_dir.join(DIR_NAME), fs.io.now());
+        let Some(files) = list(fs, &dir)? else { return Ok(None) };
+        let replayed = replay(fs, threads, &dir, files, resolve, accepts_loss)?;
         if replayed.bytes > 0 {
             let took = std::time::Duration::from_millis(fs.io.now().since(started).0 / 1000);
             let (bytes, partitions) = (replayed.bytes, replayed.targets.len());
             tracing::info!(
                 "{}: replayed {bytes} bytes of the journal into {partitions} logs in {took:?}",
-                data_dir.path().display()
+                data_dir.display()
             );
         }
         Ok(Some(ReplayedJournal(replayed)))
+    }
+
+    /// The partitions whose entries are applied, each with their end offset.
+    pub(super) fn ends(&self) -> Vec<(String, u32, Offset)> {
+        let applied = self.0.targets.iter().filter(|(_, target)| target.dir.is_ok());
+        applied
+            .filter_map(|(index, it)| Some((it.topic.clone(), *index, Offset::new(it.end)?)))
+            .collect()
+    }
+
+    /// The other partitions, each with the reason.
+    pub(super) fn failures(&self) -> impl Iterator<Item = (PartitionName<'_>, &str)> {
+        let targets = self.0.targets.iter();
+        targets.filter_map(|(index, it)| Some(((&*it.topic, *index), &**it.dir.as_ref().err()?)))
     }
 
     pub fn has_damage(&self) -> bool {
@@ -127,26 +153,28 @@ impl ReplayedJournal {
         at: usize,
         unservable: &mut Unservable,
     ) -> DirResult {
-        let Replayed { targets, applied, damaged, .. } = self.0;
         let data_dir = &dirs.dirs[at].path.clone();
-        let dir = data_dir.join(DIR_NAME);
-        let mut ends = Vec::new();
-        for (index, Target { topic, dir: outcome, end, .. }) in targets {
-            match outcome {
-                Ok(_) => ends.extend(Offset::new(end).map(|end| (topic, index, end))),
-                Err(why) => {
-                    let why = format!(
-                        "{} has acked records for it that could not be written: {why}. Fix that \
-                         and restart, or delete the topic. For a bad sector, stop the server and \
-                         run `ringlog repair {}`",
-                        dir.display(),
-                        data_dir.display()
-                    );
-                    unservable.insert((topic, index), why);
-                }
-            }
+        for ((topic, index), why) in self.failures() {
+            let why = format!(
+                "{} has acked records for it that could not be written: {why}. Fix that and \
+                 restart, or delete the topic. For a bad sector, stop the server and run `ringlog \
+                 repair {}`",
+                data_dir.join(DIR_NAME).display(),
+                data_dir.display()
+            );
+            unservable.insert((topic.to_owned(), index), why);
         }
-        dirs.record_replayed(fs, &ends)?;
+        dirs.record_replayed(fs, &self.ends())?;
+        self.remove_files(fs, data_dir)
+    }
+
+    /// Call this once the recovery points have the [`ReplayedJournal::ends`].
+    pub(super) fn remove_files<I: Io>(
+        self,
+        fs: &mut BlockingFs<'_, I>,
+        data_dir: &Path,
+    ) -> DirResult {
+        let (Replayed { applied, damaged, .. }, dir) = (self.0, data_dir.join(DIR_NAME));
         for path in damaged.iter().filter(|path| applied.contains(path)) {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let kept = data_dir.join(format!("ringlog-{name}.damaged"));
@@ -162,6 +190,21 @@ impl ReplayedJournal {
     }
 }
 
+/// Returns true if a data directory's journal has an entry of a `wanted` partition. The replay
+/// reports any error.
+pub(super) fn has_entry_of<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    data_dir: &Path,
+    wanted: impl Fn(PartitionKey) -> bool,
+) -> bool {
+    let paths = list(fs, &data_dir.join(DIR_NAME)).ok().flatten().unwrap_or_default();
+    paths.iter().filter_map(|path| read_live(fs, path).ok()).any(|bytes| {
+        let file = JournalFile::parse(&bytes).unwrap_or_default();
+        let keys: BTreeSet<_> = file.entries().map(|entry| entry.head.partition).collect();
+        keys.into_iter().any(&wanted)
+    })
+}
+
 /// Maps the key of each topic's partition 0 to that topic.
 fn topics_by_key(file: &TopicFile) -> HashMap<PartitionKey, &StoredTopic> {
     let key = |one: &StoredTopic| PartitionKey::new(topic_id(&one.id).into_bytes(), &one.name, 0);
@@ -174,10 +217,12 @@ fn replay<I: Io>(
     dir: &Path,
     mut files: Vec<PathBuf>,
     resolve: Resolver<'_>,
+    accepts_loss: bool,
 ) -> DirResult<Replayed> {
     let open_max = kernel::nofile().soft.map_or(8192, |limit| (limit / 2).min(8192)) as usize;
-    let new =
-        |files: &[PathBuf]| Replay::new(dir, files, resolve, (open_max / threads.count).max(1));
+    let new = |files: &[PathBuf]| {
+        Replay::new(dir, files, resolve, (open_max / threads.count).max(1), accepts_loss)
+    };
     // A file's name begins with its shard, up to a dash.
     let shard = |path: &PathBuf| Some(path.file_name()?.to_str()?.split_once('-')?.0.to_owned());
     let mut parts: Vec<Replay<'_>> = files.chunk_by(|a, b| shard(a) == shard(b)).map(new).collect();
@@ -245,5 +290,5 @@ fn unlisted_partition(
     };
     let topic = found.iter().find(is_owner)?.topic.clone();
     let why = unservable.get(&(topic.clone(), key.index))?.clone();
-    Some(Target { topic, dir: Err(why), end: 0, epoch: -1 })
+    Some(Target { topic, dir: Err(why), end: 0 })
 }

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::files::{read, read_live};
-use crate::format::batch::scan;
+use super::files::{JournalBytes, read, read_live};
+
 use crate::format::journal::{
     self, CommitEnd, EntryHead, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
@@ -18,21 +18,21 @@ use crate::format::name::{FileKind, SegmentFile, file_name};
 use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::{Errno, FileId, Io, Op};
-use crate::log::datadir::io;
-use crate::log::{JournaledRange, extend_epoch, overwrites_other_batch};
+use crate::log::datadir::{DataDirError, io};
+use crate::log::{JournaledRange, overwrites_other_batch};
 use crate::server::dirs::DirResult;
 
 /// With less free space than this, journal files are truncated before the replay.
 const SPACE_BYTES_MIN: u64 = 1 << 30;
 
 /// A partition that has journal entries.
-pub(super) struct Target {
+#[derive(Clone)]
+pub(in crate::server::dirs) struct Target {
     pub topic: String,
     /// The partition's directory, or the reason why its entries cannot be applied.
     pub dir: Result<PathBuf, String>,
-    /// The end offset of the last batch that was replayed, and its leader epoch.
+    /// The end offset of the last batch that was replayed.
     pub end: i64,
-    pub epoch: i32,
 }
 
 /// A segment that has journal entries.
@@ -55,7 +55,7 @@ struct EntryRun {
 }
 
 /// Finds the partition for a journal key. Returns `None` if its topic was deleted.
-pub(super) type Resolver<'r> = &'r (dyn Fn(PartitionKey) -> Option<Target> + Sync);
+pub(in crate::server::dirs) type Resolver<'r> = &'r (dyn Fn(PartitionKey) -> Option<Target> + Sync);
 
 pub(super) struct Replay<'r> {
     dir: PathBuf,
@@ -67,6 +67,7 @@ pub(super) struct Replay<'r> {
     /// Segments or side files with unflushed writes.
     open: BTreeMap<SegmentKey, FileId>,
     open_max: usize,
+    accepts_loss: bool,
     /// The position of the damage in each file that has some.
     damaged: BTreeMap<PathBuf, u64>,
     bytes: u64,
@@ -101,10 +102,27 @@ fn runs(file: &JournalFile<'_>) -> Vec<EntryRun> {
 
 impl<'r> Replay<'r> {
     /// `files` are in `dir`. At most `open_max` segments are open at a time.
-    pub fn new(dir: &Path, files: &[PathBuf], resolve: Resolver<'r>, open_max: usize) -> Self {
+    pub fn new(
+        dir: &Path,
+        files: &[PathBuf],
+        resolve: Resolver<'r>,
+        open_max: usize,
+        accepts_loss: bool,
+    ) -> Self {
         let live = files.iter().map(|path| (path.clone(), FILE_BYTES_MAX)).collect();
         let (dir, (targets, segments, open, damaged, bytes)) = (dir.into(), Default::default());
-        Replay { dir, live, resolve, targets, segments, open, open_max, damaged, bytes }
+        Replay {
+            dir,
+            live,
+            resolve,
+            targets,
+            segments,
+            open,
+            open_max,
+            accepts_loss,
+            damaged,
+            bytes,
+        }
     }
 
     /// The partitions that the survey has found entries of.
@@ -115,7 +133,8 @@ impl<'r> Replay<'r> {
     /// The first pass, which changes no segment. It removes the files without commits.
     pub fn survey<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
         let (files, mut ends, mut named) = (std::mem::take(&mut self.live), Vec::new(), Vec::new());
-        files.iter().try_for_each(|(path, _)| self.free_space(fs, path))?;
+        // A directory that takes no writes may still have the only copy of some records.
+        files.iter().for_each(|(path, _)| _ = self.free_space(fs, path));
         for (path, _) in &files {
             ends.extend(self.survey_file(fs, path, read_live, &mut named)?.map(|end| (path, end)));
         }
@@ -127,7 +146,7 @@ impl<'r> Replay<'r> {
                 self.damaged.entry(path.clone()).or_insert(end.pos);
             } else if end.pos <= BLOCK_BYTES as u64 && !self.damaged.contains_key(path) {
                 self.live.retain(|(other, _)| other != path);
-                fs.unlink(path).map_err(io("removing", path))?;
+                let _stays_empty = fs.unlink(path);
             }
         }
         Ok(())
@@ -142,7 +161,7 @@ impl<'r> Replay<'r> {
         read: fn(&mut BlockingFs<'_, I>, &Path) -> DirResult<Vec<u8>>,
         named: &mut Vec<CommitEnd>,
     ) -> DirResult<Option<CommitEnd>> {
-        let bytes = read(fs, path)?;
+        let bytes = read(fs, path).or_else(|error| self.read_around(fs, path, error))?;
         let (damage, end) = match JournalFile::parse(&bytes) {
             Ok(file) => {
                 named.extend(file.previous());
@@ -159,6 +178,19 @@ impl<'r> Replay<'r> {
         let len = end.filter(|_| damage.is_none()).map_or(bytes.len(), |end| end.pos as usize);
         self.live.push((path.to_path_buf(), len));
         Ok(end)
+    }
+
+    /// Gives up the unreadable commits of a file, if that is allowed.
+    fn read_around<I: Io>(
+        &self,
+        fs: &mut BlockingFs<'_, I>,
+        path: &Path,
+        error: DataDirError,
+    ) -> DirResult<Vec<u8>> {
+        if !self.accepts_loss || error.errno() != Some(Errno::EIO) {
+            return Err(error);
+        }
+        JournalBytes::read_as_damaged(fs, path)
     }
 
     /// The files that the survey has not removed.
@@ -178,18 +210,12 @@ impl<'r> Replay<'r> {
         }
         self.divert_superseded(fs);
         for (path, len) in self.live.clone() {
-            let bytes = read(fs, &path, len)?;
+            let bytes = read(fs, &path, len).or_else(|error| self.read_around(fs, &path, error))?;
             let file = JournalFile::parse(&bytes).unwrap_or_default();
             runs(&file).iter().for_each(|run| self.write(fs, run));
         }
         self.flush_segments(fs);
-        for target in self.targets.values_mut().flatten() {
-            if let Ok(dir) = &target.dir
-                && let Err(error) = extend_epoch(fs, dir, target.epoch, target.end)
-            {
-                target.fail(|| error.to_string());
-            }
-        }
+
         if let Err(error) = self.save_unapplied(fs) {
             // The old files stay and will be replayed again, so none of their partitions may
             // change.
@@ -292,9 +318,7 @@ impl<'r> Replay<'r> {
             Some((path, pos)) => (self.side_file(fs, key, &path).map(Some), pos),
             None => {
                 if let Some(Some(target)) = self.targets.get_mut(&partition) {
-                    let epoch =
-                        scan(&run.batches).last().map_or(-1, |last| last.header.leader_epoch);
-                    (target.end, target.epoch) = (target.end, target.epoch).max((run.end, epoch));
+                    target.end = target.end.max(run.end);
                 }
                 (self.segment(fs, key, &dir.join(file_name(base, FileKind::Log))), pos)
             }
@@ -384,7 +408,7 @@ impl<'r> Replay<'r> {
             return Ok(());
         }
         for (path, len) in &self.live {
-            let bytes = read(fs, path, *len)?;
+            let bytes = read(fs, path, *len).or_else(|error| self.read_around(fs, path, error))?;
             let Ok(file) = JournalFile::parse(&bytes) else { continue };
             let salt = journal::new_salt();
             let mut copy = journal::header_block(salt).to_vec();

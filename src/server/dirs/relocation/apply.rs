@@ -2,23 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-use super::members::Member;
+use super::journals::ReplayInto;
+use super::members::{HandMove, Member, Members};
 use super::{DirMove, PartitionSource, Relocation};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::Suspect;
 use crate::format::identity::render_uuid;
-use crate::format::journal::{self, DIR_NAME, EXTENSION, UNAPPLIED_PREFIX};
+
 use crate::format::name::{DirState, FileKind, SegmentFile, dir_name, marked_dir_name};
 use crate::format::random;
+use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::unreadable::{NewFile, copy_file};
-use crate::io::{Errno, Io};
-use crate::log::datadir::{DataDir, io};
+use crate::log::datadir::{Checkpoint, DataDir, META, io};
 use crate::server::copies::{self, ACCESS_FILE, OWNER_FILE};
 use crate::server::dirs::arrival_name::Arrival;
-use crate::server::dirs::journal_replay::{self, JournalBytes};
+
 use crate::server::dirs::loaded_dir::{self, LoadedDir, PartitionRecord};
-use crate::server::dirs::{DirResult, Removals, topic_list};
+use crate::server::dirs::{DirResult, Removals, journal_replay, topic_list};
 use crate::server::producer_ids::ProducerIds;
 use crate::server::topic_file::{FILE_NAME, NOWHERE};
 use crate::types::Micros;
@@ -27,9 +28,9 @@ use crate::types::Micros;
 const EPOCH_IF_UNKNOWN: i32 = 1000;
 const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 
-type Applied<T = ()> = Result<T, String>;
+pub(super) type Applied<T = ()> = Result<T, String>;
 
-fn text(error: impl ToString) -> String {
+pub(super) fn text(error: impl ToString) -> String {
     error.to_string()
 }
 
@@ -44,6 +45,8 @@ impl Relocation {
     ) -> Applied<Vec<String>> {
         assert!(accepts_loss || !self.has_loss(), "the caller checks for a loss");
         self.register(fs)?;
+        self.follow_moves_by_hand();
+        self.replay_journals(fs, ReplayInto::Sources, accepts_loss)?;
         let (mut notes, mut worn) = (Vec::new(), Vec::new());
         for one in self.moves.clone() {
             progress(&one);
@@ -65,14 +68,36 @@ impl Relocation {
             }));
             worn.push(!unreadable.is_empty());
         }
-        let journals = self.copy_journals(fs, accepts_loss)?;
+        self.each_staying(|dir| dir.write_rows(fs).and_then(|()| dir.sync(fs)))?;
+        self.replay_journals(fs, ReplayInto::Copies, accepts_loss)?;
         self.commit(fs)?;
-        for (one, is_worn) in self.moves.clone().into_iter().zip(worn) {
-            notes.extend(self.finish(fs, one, is_worn)?);
+        notes.extend(self.remove_sources(fs, worn)?);
+        for DirMove { topic, topic_id, index, to, .. } in self.moves.clone() {
+            let arrival = Arrival::new(&to, topic_id, index);
+            self.loaded(&to).end_arrival(fs, arrival, Some(&topic)).map_err(text)?;
         }
-        // A journal that stays is only replayed again if its directory returns.
-        journals.iter().for_each(|path| _ = fs.unlink(path));
+        self.each_staying(|dir| dir.sync(fs))?;
         self.clean_up(fs).map(|()| notes)
+    }
+
+    fn each_staying(&mut self, act: impl FnMut(&mut LoadedDir) -> DirResult) -> Applied {
+        let staying = self.members.all.iter_mut().filter(|one| !one.is_leaving);
+        staying.filter_map(|one| one.loaded.as_mut()).try_for_each(act).map_err(text)
+    }
+
+    /// Gives the partitions that were moved by hand their checkpoint rows, as a start does.
+    fn follow_moves_by_hand(&mut self) {
+        for HandMove { topic, index, from, to } in &self.moved_by_hand {
+            let Members { all, file, topic_at, .. } = &mut self.members;
+            let record =
+                from.and_then(|from| Some(all[from].loaded.as_ref()?.record_of(topic, *index)));
+            // Consumers may have seen records that only the lost journal had.
+            file.topics[topic_at[topic]].shows_durable &= record.is_some();
+            all[*to]
+                .loaded
+                .iter_mut()
+                .for_each(|dir| dir.take_over(topic, *index, record.unwrap_or_default()));
+        }
     }
 
     fn member(&mut self, path: &Path) -> &mut Member {
@@ -114,8 +139,8 @@ impl Relocation {
         Ok(())
     }
 
-    /// Durably makes the partition's arrival and its checkpoint rows. Returns the files of which
-    /// parts are unreadable.
+    /// Makes the partition's arrival, and notes its checkpoint rows. Returns the files of which parts
+    /// are unreadable.
     fn stage<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,
@@ -144,15 +169,11 @@ impl Relocation {
             }
         };
         let dir = self.loaded(to);
-        dir.retain_rows(|name, other| (name, other) != (topic, *index));
+        dir.drop_rows(topic, *index);
         record.into_iter().for_each(|record| dir.take_over(topic, *index, record));
-        dir.write_changed(fs)?;
-        if !dir.was_clean() {
-            DataDir::new(to).take_clean_marker(fs)?;
-        }
+
         let arrival = Arrival::new(to, *topic_id, *index);
-        fs.rename(&staged, &arrival.path).map_err(io("renaming", &staged))?;
-        DataDir::new(to).sync(fs).map(|()| unreadable)
+        fs.rename(&staged, &arrival.path).map_err(io("renaming", &staged)).map(|()| unreadable)
     }
 
     /// An epoch above the last one of a lost partition, by which consumers notice the loss.
@@ -163,50 +184,20 @@ impl Relocation {
         last.map_or(EPOCH_IF_UNKNOWN, |last| last.saturating_add(1))
     }
 
-    /// Copies the journals of the leaving directories to the first one, whose next start replays
-    /// them. Returns the originals.
-    fn copy_journals<I: Io>(
-        &mut self,
-        fs: &mut BlockingFs<'_, I>,
-        accepts_loss: bool,
-    ) -> Applied<Vec<PathBuf>> {
-        let mut paths = Vec::new();
-        // The partitions of a directory that was given up earlier have other records by now.
-        let is_current = |one: &&Member| one.loaded.is_some() && self.members.is_listed(one);
-        for one in self.members.all.iter().filter(|one| one.is_leaving).filter(is_current) {
-            paths.extend(
-                journal_replay::list(fs, &one.path.join(DIR_NAME))
-                    .map_err(text)?
-                    .unwrap_or_default(),
-            );
-        }
-        let into = self.first().join(DIR_NAME);
-        for path in &paths {
-            let read = JournalBytes::read(fs, path).map_err(text)?;
-            let (hides_commit, mut bytes) = (read.hiding_block().is_some(), read.bytes);
-            if hides_commit && !accepts_loss {
-                return Err(format!(
-                    "{}, or add --accept-loss. Nothing was moved",
-                    io("reading", path)(Errno::EIO)
-                ));
-            } else if hides_commit {
-                journal::mark_damaged(&mut bytes);
-            }
-            DataDir::new(self.first()).take_clean_marker(fs).map_err(text)?;
-            loaded_dir::create_dir_all(fs, &into).map_err(text)?;
-            let copy =
-                into.join(format!("{UNAPPLIED_PREFIX}{:016x}{EXTENSION}", journal::new_salt()));
-            fs.replace_file(&copy, &bytes).map_err(io("writing", &copy)).map_err(text)?;
-        }
-        Ok(paths)
-    }
-
     fn commit<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Applied {
-        for one in self.moves.clone() {
-            let id = render_uuid(self.loaded(&one.to).id());
-            let file = &mut self.members.file;
-            let (number, position) = (file.number_of(&id, &one.to), file.position(&one.topic));
-            file.topics[position].dirs[one.index as usize] = number;
+        let all = &self.members.all;
+        let numbers = Vec::from_iter(
+            all.iter().map(|one| self.members.number_of(one).filter(|_| !one.is_leaving)),
+        );
+        let by_hand = self.moved_by_hand.iter().map(|it| (&it.topic, it.index, Some(it.to)));
+        let moves = self
+            .moves
+            .iter()
+            .map(|it| (&it.topic, it.index, all.iter().position(|one| one.path == it.to)));
+        for (topic, index, to) in by_hand.chain(moves) {
+            let listed =
+                &mut self.members.file.topics[self.members.topic_at[topic]].dirs[index as usize];
+            *listed = to.and_then(|to| numbers[to]).unwrap_or(*listed);
         }
         let staying = Vec::from_iter(self.members.staying().map(|one| one.path.clone()));
         let dirs = Vec::from_iter(staying.iter().map(PathBuf::as_path));
@@ -216,7 +207,8 @@ impl Relocation {
             ProducerIds::carry_over(fs, &dirs, &leaving).map_err(text)?;
         }
         let (source, file) = (&self.members.file_dir, &mut self.members.file);
-        file.directories.retain(|dir| !self.removed.contains(&dir.number));
+        let removed = file.directories.extract_if(.., |dir| self.removed.contains(&dir.number));
+        file.given_up.extend(removed.map(|dir| dir.id));
         if source == dirs[0] && fs.stat(&source.join(FILE_NAME)).is_ok() {
             for name in [ACCESS_FILE, OWNER_FILE] {
                 copies::refresh(fs, &dirs, name)
@@ -228,25 +220,26 @@ impl Relocation {
         topic_list::promote(fs, source, &dirs, file).map_err(text)
     }
 
-    /// Removes a move's source, and gives its copy the final name. A source with unreadable sectors
-    /// is kept under another name. Returns a note if the source is left as it is.
-    fn finish<I: Io>(
+    /// Durably removes the sources. One that `is_worn` is kept under another name. Returns a note
+    /// for each that a leaving directory keeps as it is.
+    fn remove_sources<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,
-        one: DirMove,
-        is_worn: bool,
-    ) -> Applied<Option<String>> {
-        let DirMove { topic, topic_id, index, source, to, .. } = one;
-        let mut note = None;
-        if let PartitionSource::Dir(from) = source {
+        worn: Vec<bool>,
+    ) -> Applied<Vec<String>> {
+        let mut notes = Vec::new();
+        for (DirMove { topic, index, source, .. }, is_worn) in
+            self.moves.clone().into_iter().zip(worn)
+        {
+            let PartitionSource::Dir(from) = source else { continue };
             let state = if is_worn { DirState::Stray } else { DirState::Delete };
             let aside =
                 from.join(marked_dir_name(&topic, index as i32, random::uuid().as_u128(), state));
             let path = from.join(dir_name(&topic, index as i32));
-            match fs.rename(&path, &aside).and_then(|()| fs.sync_dir(&from)) {
+            match fs.rename(&path, &aside) {
                 Ok(()) => {}
                 Err(errno) if self.member(&from).is_leaving => {
-                    note = Some(format!(
+                    notes.push(format!(
                         "{} was copied, but cannot be removed: {errno}",
                         path.display()
                     ));
@@ -254,8 +247,9 @@ impl Relocation {
                 Err(errno) => return Err(text(io("removing", &path)(errno))),
             }
         }
-        let arrival = Arrival::new(&to, topic_id, index);
-        self.loaded(&to).end_arrival(fs, arrival, Some(&topic)).map_err(text).map(|()| note)
+        let leaving = self.members.all.iter().filter(|one| one.is_leaving);
+        leaving.for_each(|one| _ = fs.sync_dir(&one.path));
+        self.each_staying(|dir| dir.sync(fs)).map(|()| notes)
     }
 
     /// Leaves the server's files in the first directory only, and frees the space of the sources.
@@ -277,8 +271,25 @@ impl Relocation {
         while removals.due() != Micros::NEVER {
             removals.step(fs);
         }
+        for one in self.members.all.iter().filter(|one| one.is_leaving && one.loaded.is_some()) {
+            let _may_have_failed = forget_if_empty(fs, &one.path);
+        }
         Ok(())
     }
+}
+
+/// Makes a directory that has left a new one, unless it still has records, which are outdated now.
+fn forget_if_empty<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path) -> DirResult {
+    let dir = DataDir::new(path);
+    if dir.scan(fs)?.iter().all(|it| it.state != DirState::Current)
+        && journal_replay::remove_if_empty(fs, path)?
+    {
+        for name in Checkpoint::ALL.map(Checkpoint::file_name).into_iter().chain([META]) {
+            [copies::path_of(path, name), path.join(name)].iter().for_each(|it| _ = fs.unlink(it));
+            dir.sync(fs)?;
+        }
+    }
+    Ok(())
 }
 
 /// Copies the files of a partition. Returns those with unreadable blocks that no start rebuilds.

@@ -1,7 +1,9 @@
 //! Locks and reads the directories of a relocation, and finds the newest list of topics in them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
+
+use uuid::Uuid;
 
 use crate::format::identity::{MetaProperties, render_uuid};
 use crate::io::Io;
@@ -10,9 +12,9 @@ use crate::io::process::lock::{DirLock, LockError};
 use crate::log::datadir::{DataDir, META, UNFINISHED_MARKER};
 use crate::server::copies;
 use crate::server::dirs::loaded_dir::{FoundPartition, LoadedDir};
-use crate::server::dirs::open_dirs::Locker;
+use crate::server::dirs::open_dirs::{GIVEN_UP, Locker};
 use crate::server::dirs::{arrivals, topic_list};
-use crate::server::topic_file::{Directory, FILE_NAME, TopicFile, absolute, topic_id};
+use crate::server::topic_file::{Directory, FILE_NAME, StoredTopic, TopicFile, absolute, topic_id};
 
 pub(super) struct Member {
     pub path: PathBuf,
@@ -22,6 +24,15 @@ pub(super) struct Member {
     meta: Option<MetaProperties>,
     failure: Option<String>,
     _lock: Option<DirLock>,
+}
+
+pub(super) struct HandMove {
+    pub topic: String,
+    pub index: u32,
+    /// The place among the members of the listed directory, if that is readable.
+    pub from: Option<usize>,
+    /// The place of the one that has the partition.
+    pub to: usize,
 }
 
 pub(super) struct Members {
@@ -34,6 +45,10 @@ pub(super) struct Members {
     pub was_interrupted: bool,
     /// The paths that the operator wants removed.
     named: Vec<PathBuf>,
+    /// The position of each topic in `file`.
+    pub topic_at: HashMap<String, usize>,
+    /// Says how old `file` is, if it is from a copy.
+    copy_age: Option<String>,
 }
 
 impl Members {
@@ -54,8 +69,13 @@ impl Members {
         let (file_dir, file) = newest_list(fs, &all)?;
         let has_list = |one: &&Member| fs.stat(&one.path.join(FILE_NAME)).is_ok();
         let was_interrupted = all.iter().filter(has_list).count() > 1
+            || all.iter().any(|one| file.has_given_up(one.id()))
             || all.iter().any(|one| one.loaded.as_ref().is_some_and(LoadedDir::has_arrivals));
-        let mut members = Members { all, file, file_dir, was_interrupted, named };
+        let topic_at = file.topics.iter().map(|topic| topic.name.clone()).zip(0..).collect();
+        let is_copy = fs.stat(&file_dir.join(FILE_NAME)).is_err();
+        let copy_age = is_copy.then(|| topic_list::age_of_copies(fs, &file_dir));
+        let mut members =
+            Members { all, file, file_dir, was_interrupted, named, topic_at, copy_age };
         members.check(fs)?;
         let mut loaded =
             Vec::from_iter(members.all.iter_mut().filter_map(|one| one.loaded.as_mut()));
@@ -82,6 +102,9 @@ impl Members {
                     "{path} was in use, and is empty now: mount it, or remove it too"
                 ));
             }
+        }
+        if let Some(old) = self.staying().find(|one| self.file.has_given_up(one.id())) {
+            return Err(format!("{}: {GIVEN_UP}", old.path.display()));
         }
         let is_absent = |dir: &&Directory| !self.has(dir) && !self.named.contains(&dir.path);
         if let Some(absent) = self.file.directories.iter().find(is_absent) {
@@ -132,17 +155,52 @@ impl Members {
         self.named_numbers().into_iter().filter(|number| !stays(number)).collect()
     }
 
+    pub fn topic(&self, name: &str) -> Option<&StoredTopic> {
+        self.file.topics.get(*self.topic_at.get(name)?)
+    }
+
     /// The directory that has this partition of a listed topic, and a staying one if possible.
     pub fn holder(&self, topic: &str, index: u32) -> Option<&Member> {
-        let id = topic_id(&self.file.find(topic).filter(|it| index < it.partitions)?.id);
+        let id = topic_id(&self.topic(topic).filter(|it| index < it.partitions)?.id);
         self.all
             .iter()
             .find(|one| one.loaded.as_ref().is_some_and(|dir| dir.holds(topic, id, index)))
     }
 
-    /// Returns false for a directory that is new, or was given up earlier.
-    pub fn is_listed(&self, member: &Member) -> bool {
-        self.file.directories.iter().any(|dir| member.is(dir))
+    /// Returns `None` for a directory that is new, or was given up earlier.
+    pub fn number_of(&self, member: &Member) -> Option<u16> {
+        self.file.directories.iter().find(|dir| member.is(dir)).map(|dir| dir.number)
+    }
+
+    /// The partitions that are in another directory than the listed one, because they were moved by
+    /// hand.
+    pub fn moved_by_hand(&self) -> Vec<HandMove> {
+        let numbers = Vec::from_iter(self.all.iter().map(|one| self.number_of(one)));
+        let mut found = Vec::new();
+        for (topic, index) in
+            self.file.topics.iter().flat_map(|it| (0..it.partitions).map(move |index| (it, index)))
+        {
+            let listed = self
+                .file
+                .listed_number(topic, index)
+                .filter(|it| self.file.directory(*it).is_some());
+            let holder = self.holder(&topic.name, index);
+            let to =
+                holder.and_then(|holder| self.all.iter().position(|one| one.path == holder.path));
+            // A source that an interrupted command has left is in a directory that is given up.
+            if let Some(to) = to.filter(|to| {
+                listed.is_some()
+                    && numbers[*to] != listed
+                    && !self.file.has_given_up(self.all[*to].id())
+            }) {
+                let from = numbers
+                    .iter()
+                    .position(|it| *it == listed)
+                    .filter(|at| self.all[*at].loaded.is_some());
+                found.push(HandMove { topic: topic.name.clone(), index, from, to });
+            }
+        }
+        found
     }
 
     pub fn meta(&self) -> Option<&MetaProperties> {
@@ -150,7 +208,7 @@ impl Members {
     }
 
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.copy_age.clone());
         for one in self.all.iter().filter(|one| one.is_leaving) {
             let path = one.path.display();
             notes.extend(one.failure.as_ref().map(|why| format!("{path} cannot be read: {why}")));
@@ -217,11 +275,12 @@ impl Member {
         Ok(())
     }
 
+    pub fn id(&self) -> Option<Uuid> {
+        self.meta.as_ref()?.directory_id
+    }
+
     fn is(&self, dir: &Directory) -> bool {
-        self.meta
-            .as_ref()
-            .and_then(|meta| meta.directory_id)
-            .is_some_and(|id| render_uuid(id) == dir.id)
+        self.id().is_some_and(|id| render_uuid(id) == dir.id)
     }
 }
 
@@ -232,13 +291,13 @@ fn newest_list<I: Io>(
 ) -> Result<(PathBuf, TopicFile), String> {
     let (known, mut lists) =
         (Vec::from_iter(all.iter().filter(|one| one.meta.is_some())), Vec::new());
+    let paths: Vec<&Path> = known.iter().map(|one| one.path.as_path()).collect();
     for one in &known {
-        match topic_list::read(fs, &[&one.path]) {
+        match topic_list::read(fs, &[&[&*one.path], &paths[..]].concat()) {
             Err(error) if !one.is_leaving => return Err(error.to_string()),
             read => lists.extend(read.ok().flatten().map(|file| (one.path.clone(), file))),
         }
     }
-    let paths: Vec<&Path> = known.iter().map(|one| one.path.as_path()).collect();
     let copy = || topic_list::newest_copy(fs, &paths).map(|(dir, file)| (dir.to_path_buf(), file));
     lists.into_iter().max_by_key(|(_, file)| file.generation).or_else(copy).ok_or_else(|| {
         "none of these directories has the topic file or a copy of it: name all that the server \

@@ -1,10 +1,12 @@
 //! `ringlog dirs`: moves partitions between the data directories of a stopped server, and removes
 //! directories.
 //!
-//! `members` reads the directories, this file plans, and `apply` copies and commits. One write of
+//! `members` reads the directories, this file plans, `journals` replays what a crash has left, and
+//! `apply` copies and commits. One write of
 //! the topic file commits all; `dirs::arrivals` tells what a crash leaves.
 
 mod apply;
+mod journals;
 mod members;
 
 use std::collections::{BTreeSet, HashSet};
@@ -18,8 +20,8 @@ use crate::format::name::PartitionDir;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::policy::place::with_space;
-use crate::server::topic_file::{TopicFile, absolute, topic_id};
-use members::{Member, Members};
+use crate::server::topic_file::{absolute, topic_id};
+use members::{HandMove, Member, Members};
 
 /// The place from which a partition comes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +50,7 @@ pub struct Relocation {
     /// Facts about the directories that the operator should know before accepting the plan.
     pub notes: Vec<String>,
     members: Members,
+    moved_by_hand: Vec<HandMove>,
     /// The numbers of the directories that leave the topic file.
     removed: BTreeSet<u16>,
 }
@@ -77,11 +80,17 @@ impl Relocation {
             if found.path != to {
                 moves.push(DirMove {
                     to: to.clone(),
-                    ..moved_from(fs, &members.file, found, topic, partition as u32)
+                    ..moved_from(fs, &members, found, topic, partition as u32)
                 });
             }
         }
-        Ok(Relocation { moves, notes: Vec::new(), members, removed: BTreeSet::new() })
+        Ok(Relocation {
+            moves,
+            notes: Vec::new(),
+            moved_by_hand: members.moved_by_hand(),
+            members,
+            removed: BTreeSet::new(),
+        })
     }
 
     /// Plans to remove the `leaving` directories. Their partitions go to the `staying` ones. A path
@@ -103,7 +112,7 @@ impl Relocation {
                     listed.is_some_and(|it| named.contains(&it) || file.directory(it).is_none());
                 match members.holder(&topic.name, index) {
                     Some(found) if found.is_leaving => {
-                        moves.push(moved_from(fs, file, found, &topic.name, index))
+                        moves.push(moved_from(fs, &members, found, &topic.name, index))
                     }
                     None if is_given_up => moves.push(DirMove {
                         topic: topic.name.clone(),
@@ -126,7 +135,13 @@ impl Relocation {
             ));
         }
         choose_destinations(fs, &members, &mut moves);
-        Ok(Relocation { notes: members.notes(), moves, members, removed })
+        Ok(Relocation {
+            notes: members.notes(),
+            moved_by_hand: members.moved_by_hand(),
+            moves,
+            members,
+            removed,
+        })
     }
 
     /// The directory that will have the topic file.
@@ -136,6 +151,13 @@ impl Relocation {
 
     pub fn has_loss(&self) -> bool {
         self.moves.iter().any(|one| !matches!(one.source, PartitionSource::Dir(_)))
+            || self.stranded().next().is_some()
+    }
+
+    /// The partitions that were moved by hand from a directory that is lost, with its checkpoints
+    /// and its journal.
+    pub fn stranded(&self) -> impl Iterator<Item = (&str, u32)> {
+        self.moved_by_hand.iter().filter(|it| it.from.is_none()).map(|it| (&*it.topic, it.index))
     }
 
     /// The topics whose partitions are lost, in whole or in part.
@@ -148,7 +170,7 @@ impl Relocation {
 /// A move without its destination, for a partition that `from` holds.
 fn moved_from<I: Io>(
     fs: &mut BlockingFs<'_, I>,
-    file: &TopicFile,
+    members: &Members,
     from: &Member,
     topic: &str,
     index: u32,
@@ -157,7 +179,7 @@ fn moved_from<I: Io>(
     let entries = fs.list(&dir).unwrap_or_default();
     DirMove {
         topic: topic.to_owned(),
-        topic_id: topic_id(&file.topics[file.position(topic)].id),
+        topic_id: topic_id(&members.file.topics[members.topic_at[topic]].id),
         index,
         source: PartitionSource::Dir(from.path.clone()),
         to: PathBuf::new(),

@@ -1,25 +1,25 @@
 //! `ringlog repair`: repairs the known damage in a data directory whose lock the caller holds.
 //!
-//! A survey only reads. `losses` says what would be lost, and the engine's `log::repair` rewrites
+//! A survey replays the journal as a start would, and then only reads. `losses` says what would be lost, and the engine's `log::repair` rewrites
 //! the segments.
 
 mod losses;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use ringlog_kafka::stored::is_internal_topic;
 use uuid::Uuid;
 
-use super::journal_replay::{self, JournalBytes};
-use super::topic_list;
+use super::journal_replay::{self, JournalBytes, Target};
+use super::{FoundPartition, LoadedDir, ReplayThreads, ReplayedJournal, topic_list};
 use crate::format::identity::parse_partition_metadata;
 use crate::format::index::IndexLimits;
 use crate::format::journal::{self, JournalFile, PartitionKey};
 use crate::format::name::DirState;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
-use crate::log::datadir::{Checkpoint, DataDir, PartitionPath, io};
+use crate::log::datadir::{DataDir, PartitionPath, io};
 use crate::log::repair::{self, DamagedSegment, StoppedLog};
 use crate::log::{LogConfig, METADATA_NAME};
 use crate::server::topic_file::{StoredTopic, TopicFile, topic_id};
@@ -46,14 +46,6 @@ pub struct PartitionRepair {
     is_compacted: bool,
 }
 
-impl PartitionRepair {
-    /// Returns true if some of its damaged records have a copy.
-    pub fn has_copies(&self) -> bool {
-        let mut ranges = self.segments.iter().flat_map(|segment| &segment.ranges);
-        ranges.any(|range| !range.restored().is_empty())
-    }
-}
-
 /// The result of a repair.
 #[derive(Debug, Default)]
 pub struct RepairOutcome {
@@ -77,9 +69,12 @@ impl Repair {
             Repair { data_dir: data_dir.into(), journals: Vec::new(), partitions: Vec::new() },
         );
 
-        let file = topic_list::read(fs, &[data_dir]).ok().flatten();
-        let file =
-            file.or_else(|| Some(topic_list::newest_copy(fs, &[data_dir])?.1)).unwrap_or_default();
+        let file = topic_list::read_from(fs, data_dir).unwrap_or_default();
+        // Its checkpoints may be beyond repair. The logs are then surveyed without them.
+        let mut loaded = LoadedDir::read(fs, data_dir, Uuid::nil()).ok();
+        if let Some(loaded) = &mut loaded {
+            let _shows_in_the_survey = replay_journal(fs, loaded, &file);
+        }
         let mut journaled = JournaledSegments::new();
         let unreadable =
             read_journals(fs, data_dir, &mut journaled).map_err(|error| error.to_string())?;
@@ -88,8 +83,7 @@ impl Repair {
         file.directories
             .iter()
             .for_each(|other| _ = read_journals(fs, &other.path, &mut journaled));
-        let [points, cleaned] = [Checkpoint::RecoveryPoint, Checkpoint::Cleaner]
-            .map(|which| dir.read_checkpoint(fs, which).unwrap_or_default());
+        let by_name: HashMap<_, _> = file.topics.iter().map(|it| (&it.name, it)).collect();
         let is_clean = dir.has_clean_marker(fs);
         let is_wanted = |one: &PartitionPath| {
             one.state == DirState::Current && only.is_none_or(|name| one.path.ends_with(name))
@@ -97,13 +91,12 @@ impl Repair {
         for found in dir.scan(fs).map_err(|error| error.to_string())?.into_iter().filter(is_wanted)
         {
             let PartitionPath { topic, partition, path, .. } = found;
-            let (row, index, stored) =
-                ((topic.clone(), partition), partition as u32, file.find(&topic));
-            let topic_id = id_of(fs, &path, &file, &topic);
+            let (index, stored) = (partition as u32, by_name.get(&topic).copied());
+            let topic_id = id_of(fs, &path, stored);
             let key = topic_id.map(|id| PartitionKey::new(id.into_bytes(), &topic, index));
             let log = StoppedLog {
                 dir: path,
-                recovery_point: points.get(&row).copied(),
+                recovery_point: loaded.as_ref().and_then(|it| it.recovery_point(&topic, index)),
                 is_clean,
                 limits: index_limits(stored),
                 journaled: key.and_then(|key| journaled.get(&key).cloned()).unwrap_or_default(),
@@ -112,7 +105,10 @@ impl Repair {
                 repair::survey(fs, &log, only.is_some()).map_err(|error| error.to_string())?;
             let policy = stored.and_then(|topic| topic.configs.get("cleanup.policy"));
             let is_compacted = is_internal_topic(&topic)
-                || policy.map_or(cleaned.contains_key(&row), |it| it.contains("compact"));
+                || policy.map_or(
+                    loaded.as_ref().is_some_and(|it| it.clean_to(&topic, index).is_some()),
+                    |it| it.contains("compact"),
+                );
             repair.partitions.push(PartitionRepair {
                 topic,
                 index,
@@ -146,18 +142,16 @@ impl Repair {
             }
         }
         for PartitionRepair { log, segments, .. } in &self.partitions {
-            for segment in segments {
-                outcome.awaits_replay |= segment.is_journaled && segment.has_loss();
-                if segment.awaits_replay() {
-                    continue;
-                } else if segment.has_loss() && !accepts_loss {
-                    outcome.refused += 1;
-                    continue;
-                }
-                let kept =
-                    repair::rewrite_segment(fs, log, segment).map_err(|error| error.to_string())?;
-                outcome.repaired.push((losses::segment_path(log, segment), kept));
-            }
+            outcome.awaits_replay |= segments.iter().any(|it| it.is_journaled && it.has_loss());
+            let ready = segments.iter().filter(|segment| !segment.awaits_replay());
+            let (chosen, refused): (Vec<_>, Vec<_>) =
+                ready.partition(|segment| accepts_loss || !segment.has_loss());
+            outcome.refused += refused.len();
+            let kept =
+                repair::rewrite_segments(fs, log, &chosen).map_err(|error| error.to_string())?;
+            outcome
+                .repaired
+                .extend(chosen.iter().map(|it| losses::segment_path(log, it)).zip(kept));
         }
         Ok(outcome)
     }
@@ -169,8 +163,7 @@ impl Repair {
         fs: &mut BlockingFs<'_, I>,
         path: &Path,
     ) -> super::DirResult<PathBuf> {
-        let mut bytes = JournalBytes::read(fs, path)?.bytes;
-        journal::mark_damaged(&mut bytes);
+        let bytes = JournalBytes::read_as_damaged(fs, path)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let named =
             |number: u32| self.data_dir.join(format!("ringlog-{name}.unreadable-{number}.damaged"));
@@ -180,6 +173,34 @@ impl Repair {
         fs.sync_dir(&self.data_dir).map_err(io("syncing", &self.data_dir))?;
         fs.replace_file(path, &bytes).map_err(io("writing", path)).map(|()| kept)
     }
+}
+
+/// Replays a directory's journal into its own partitions. All other entries are kept for the next
+/// start. So is a damaged journal, for which that raises the leader epochs.
+fn replay_journal<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    dir: &mut LoadedDir,
+    file: &TopicFile,
+) -> super::DirResult {
+    let ids: HashMap<_, _> = file.topics.iter().map(|it| (&it.name, topic_id(&it.id))).collect();
+    let mut own = HashMap::new();
+    for FoundPartition { topic, index, .. } in dir.partitions() {
+        let id = ids.get(topic).filter(|id| dir.holds(topic, **id, *index));
+        own.extend(id.map(|id| {
+            (PartitionKey::new(id.into_bytes(), topic, *index), (topic, dir.log_dir(topic, *index)))
+        }));
+    }
+    let resolve = |key| {
+        let (topic, dir) =
+            own.get(&key).map_or((String::new(), Err(String::new())), |(topic, dir)| {
+                ((*topic).clone(), Ok(dir.clone()))
+            });
+        Some(Target { topic, dir, end: 0 })
+    };
+    let replayed = ReplayedJournal::of_dir(fs, ReplayThreads::NONE, dir.path(), &resolve, false)?;
+    let Some(replayed) = replayed.filter(|it| !it.has_damage()) else { return Ok(()) };
+    dir.record_replayed(fs, &replayed.ends()).and_then(|()| dir.write_rows(fs))?;
+    replayed.remove_files(fs, dir.path())
 }
 
 /// Adds the segments that a directory's journal has entries for. Returns its files with an
@@ -203,12 +224,11 @@ fn read_journals<I: Io>(
 fn id_of<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
-    file: &TopicFile,
-    topic: &str,
+    topic: Option<&StoredTopic>,
 ) -> Option<Uuid> {
     let metadata = fs.read_file(&dir.join(METADATA_NAME), METADATA_BYTES_MAX).ok().flatten();
     let own = metadata.and_then(|bytes| parse_partition_metadata(&bytes).ok());
-    own.or_else(|| Some(topic_id(&file.find(topic)?.id)))
+    own.or_else(|| Some(topic_id(&topic?.id)))
 }
 
 /// The topic's own index settings, or else the defaults.

@@ -155,6 +155,6 @@ async fn ends_alike(
         return Ok(true);
     }
     let path = id.dir.join(file_name(base, FileKind::Log));
-    let range = LogRange { path, bytes, offsets: base..copy.end(), is_direct: view.is_direct };
+    let range = LogRange::of(view, path, bytes, base..copy.end());
     Ok(cx.transfers.checksums(range).await?.is_some_and(|found| found.crc == crc))
 }

@@ -11,10 +11,11 @@ use super::tracked::{Tracked, conflict, explain};
 use super::transfer::UploadRoute;
 use crate::format::damage::Suspect;
 use crate::format::remote::{Document, Manifest, UploadId};
+use crate::log::Damage;
 use crate::messages::upload::{LogOrder, LogView};
 use crate::policy::tiering::TieringMode;
 use crate::server::remote::host::now;
-use crate::server::remote::store::StoreError;
+use crate::server::remote::store::{StoreError, StoreErrorKind};
 
 /// Starts a job if the partition is idle and has work. A rewrite waits until `are_rewrites_due`,
 /// once an interval, so that a compaction pass can end first.
@@ -211,8 +212,17 @@ impl UploadJob<'_> {
         damage: &mut Vec<i64>,
     ) -> Result<(), StoreError> {
         let (id, transfers) = (&self.partition.id, &self.cx.transfers);
-        let route = UploadRoute { dir: &id.dir, prefix: &id.prefix, is_direct: view.is_direct };
+        let route = UploadRoute { dir: &id.dir, prefix: &id.prefix, view };
         for segment in &plan.segments {
+            // A copy can tell neither that records are missing, nor that its aborts are a guess.
+            let is_undecided = view.state.undecided_until.is_some_and(|until| until <= segment.end);
+            if is_undecided || segment.damage.iter().any(Damage::is_cut_short) {
+                let (dir, base) = (id.dir.display(), segment.base);
+                let message = format!(
+                    "{dir}: segment {base} awaits a repair: stop the server, and copy the damaged file back or run `ringlog repair {dir}`"
+                );
+                return Err(StoreError { kind: StoreErrorKind::Local, message });
+            }
             let (row, damaged) = transfers.segment(route, segment, self.new_id()).await?;
             manifest.segments.push(row);
             if let Some((offset, pos)) = damaged {

@@ -73,9 +73,14 @@ pub(super) fn plan<'a>(
         return Err(explain(format!("the local segment {base} or the next has lost records")));
     }
     // A rebuilt `.txnindex` lacks the transactions whose records are gone. Readers of an evicted
-    // segment take the number of entries from its row, so it is uploaded again.
+    // segment take the number of entries and their checksum from its row, so it is uploaded again.
     let is_reindexed = |row: &RemoteSegment| {
-        sealed_at(log, row.base).is_some_and(|local| local.aborted != u64::from(row.aborted))
+        sealed_at(log, row.base).is_some_and(|local| {
+            let has_other_crc = row.aborted_crc != 0
+                && local.aborted_crc != 0
+                && local.aborted_crc != row.aborted_crc;
+            local.aborted != u64::from(row.aborted) || has_other_crc
+        })
     };
     let is_missing = |row: &RemoteSegment| {
         id.missing.borrow().contains(&row.upload) && sealed_at(log, row.base).is_some()

@@ -88,6 +88,6 @@ async fn scan(
     view: &LogView,
     &LocalSegment { base, end, bytes, .. }: &LocalSegment,
 ) -> Result<Option<ScannedRange>, StoreError> {
-    let (path, is_direct) = (id.dir.join(file_name(base, FileKind::Log)), view.is_direct);
-    cx.transfers.checksums(LogRange { path, bytes: 0..bytes, offsets: base..end, is_direct }).await
+    let path = id.dir.join(file_name(base, FileKind::Log));
+    cx.transfers.checksums(LogRange::of(view, path, 0..bytes, base..end)).await
 }

@@ -9,11 +9,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::format::batch::{BatchHeader, NO_TIMESTAMP};
+use crate::format::batch::{BatchHeader, HEADER_LEN, NO_TIMESTAMP};
+use crate::format::batch_check::{has_other_epoch, is_epoch_damaged};
+use crate::format::checkpoint::EpochStart;
 use crate::format::checksum::Crc32c;
 use crate::format::damage::Suspect;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow};
+use crate::format::stored;
 use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL};
+use crate::messages::upload::LogView;
 use crate::server::remote::host::{LocalFile, host};
 use crate::server::remote::store::PART_BYTES;
 use crate::shard::DriveSetup;
@@ -27,6 +31,19 @@ pub(super) struct LogRange {
     pub offsets: Range<i64>,
     /// The file is written with `O_DIRECT`.
     pub is_direct: bool,
+    pub epochs: Vec<EpochStart>,
+}
+
+impl LogRange {
+    pub fn of(view: &LogView, path: PathBuf, bytes: Range<u64>, offsets: Range<i64>) -> LogRange {
+        LogRange {
+            path,
+            bytes,
+            offsets,
+            is_direct: view.is_direct,
+            epochs: view.state.epochs.clone(),
+        }
+    }
 }
 
 pub(super) struct ScannedRange {
@@ -122,11 +139,9 @@ fn walk(
     while let Some(item) = walk.next_item()? {
         match item {
             Item::Batch(batch) => {
-                // No checksum covers the base offset.
-                let is_valid = batch.fault.is_none()
-                    && batch.header.base_offset >= cutter.next_offset
-                    && batch.header.next_offset() <= range.offsets.end;
-                cutter.push(batch.bytes, is_valid.then_some(&batch.header))?;
+                let header = &batch.header;
+                let is_valid = batch.fault.is_none() && is_in_order(source, range, cutter, header)?;
+                cutter.push(batch.bytes, is_valid.then_some(header))?;
             }
             Item::Bad(bad) => {
                 let end = bad.pos + bad.len;
@@ -144,6 +159,30 @@ fn walk(
     if cutter.left > 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
 }
 
+/// Checks the base offset and the leader epoch of the cutter's next batch, which no checksum
+/// covers. After a gap or with another epoch than the checkpoint's, the following header decides.
+fn is_in_order<F>(
+    source: FilePrefix<'_>,
+    range: &LogRange,
+    cutter: &Cutter<F>,
+    header: &BatchHeader,
+) -> io::Result<bool> {
+    if header.base_offset < cutter.next_offset || header.next_offset() > range.offsets.end {
+        return Ok(false);
+    }
+    if header.base_offset == cutter.next_offset && !has_other_epoch(header, &range.epochs) {
+        return Ok(true);
+    }
+    let pos = range.bytes.start + cutter.position + header.total_len() as u64;
+    let mut bytes = vec![0; range.bytes.end.saturating_sub(pos).min(HEADER_LEN as u64) as usize];
+    read_full(&source, &mut bytes, pos)?;
+    let next = stored::parse_header(&bytes).ok();
+    let is_overlapped = next
+        .is_some_and(|next| (cutter.next_offset..header.next_offset()).contains(&next.base_offset));
+    let after = next.map(|next| next.leader_epoch);
+    Ok(!is_overlapped && !is_epoch_damaged(header, &range.epochs, cutter.last_epoch, after))
+}
+
 /// Cuts a sequence of batches and damaged bytes into chunks, and independently into parts.
 struct Cutter<F> {
     emit: F,
@@ -154,6 +193,7 @@ struct Cutter<F> {
     position: u64,
     left: u64,
     next_offset: i64,
+    last_epoch: Option<i32>,
     /// The number of records in batches without a delete horizon.
     untouched_records: i64,
 }
@@ -171,6 +211,7 @@ impl<F: FnMut(Bytes) -> bool> Cutter<F> {
             position: 0,
             left,
             next_offset,
+            last_epoch: None,
             untouched_records: 0,
         }
     }
@@ -197,7 +238,7 @@ impl<F: FnMut(Bytes) -> bool> Cutter<F> {
         row.crc = self.row_crc.value();
         if let Some(header) = header {
             row.max_timestamp = row.max_timestamp.max(header.max_timestamp);
-            self.next_offset = header.next_offset();
+            (self.next_offset, self.last_epoch) = (header.next_offset(), Some(header.leader_epoch));
             if header.delete_horizon_ms().is_none() {
                 self.untouched_records += i64::from(header.records_count);
             }
@@ -238,7 +279,8 @@ mod tests {
         budget.note_small_append(began);
         assert!(budget.admit(&mut permit, 64 << 20, began));
         let drives = [DriveSetup { dirs: vec![data_dir.path().into()], budget }];
-        let range = LogRange { path, bytes: 0..1000, offsets: 0..1, is_direct: false };
+        let range =
+            LogRange { path, bytes: 0..1000, offsets: 0..1, is_direct: false, epochs: Vec::new() };
         scan(&range, &drives, |_| true).unwrap();
         assert!(!drives[0].budget.applies(now()));
     }

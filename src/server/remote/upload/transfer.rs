@@ -12,9 +12,12 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc};
 
 use super::scan::{LogRange, ScannedRange, scan};
+use crate::format::STATE_BYTES_MAX;
+use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{ChunkTable, Document, PartitionPrefix, RemoteSegment, UploadId};
 use crate::log::LocalSegment;
+use crate::messages::upload::LogView;
 use crate::server::remote::host::{blocking, host, if_found, now, sleep};
 use crate::server::remote::store::{Store, StoreError, StoreErrorKind};
 use crate::shard::DriveSetup;
@@ -22,15 +25,13 @@ use crate::tools::source::{ReadAt, read_full};
 
 /// A larger upload holds a few parts in memory, so only some of them run at once.
 const SMALL_BYTES_MAX: u64 = 1 << 20;
-/// The size limit of an index or a snapshot.
-const SIDE_FILE_BYTES_MAX: u64 = 256 << 20;
 
 /// The two ends of a partition's uploads.
 #[derive(Clone, Copy)]
 pub(super) struct UploadRoute<'a> {
     pub dir: &'a Path,
     pub prefix: &'a PartitionPrefix,
-    pub is_direct: bool,
+    pub view: &'a LogView,
 }
 
 pub(super) struct Transfers {
@@ -81,7 +82,7 @@ impl Transfers {
         segment: &LocalSegment,
         upload: UploadId,
     ) -> Result<(RemoteSegment, Option<(i64, u64)>), StoreError> {
-        let &LocalSegment { base, end, bytes, max_timestamp, .. } = segment;
+        let &LocalSegment { base, end, bytes, max_timestamp, aborted_crc, .. } = segment;
         let aborted = u32::try_from(segment.aborted).unwrap_or(u32::MAX);
         let mut row = RemoteSegment {
             upload,
@@ -90,11 +91,11 @@ impl Transfers {
             bytes,
             max_timestamp,
             aborted,
+            aborted_crc,
             ..Default::default()
         };
         let path = route.dir.join(file_name(base, FileKind::Log));
-        let range =
-            LogRange { path, bytes: 0..bytes, offsets: base..end, is_direct: route.is_direct };
+        let range = LogRange::of(route.view, path, 0..bytes, base..end);
         let scanned = self.range(row.key(route.prefix, FileKind::Log), range).await?;
         let damage = scanned
             .rows
@@ -112,8 +113,12 @@ impl Transfers {
             files.push((row.key(route.prefix, kind), read(base, kind).await.unwrap_or_default()));
         }
         if aborted > 0 {
-            let kind = FileKind::TxnIndex;
-            files.push((row.key(route.prefix, kind), read(base, kind).await?));
+            let (kind, entries) = (FileKind::TxnIndex, read(base, FileKind::TxnIndex).await?);
+            if crc32c(&entries) != aborted_crc {
+                let why = io::Error::other("it is damaged; restart the server, which rebuilds it");
+                return Err(local_error(&route.dir.join(file_name(base, kind)), &why));
+            }
+            files.push((row.key(route.prefix, kind), entries));
         }
         // After a restore, only the snapshot knows of the transactions that are open at `end`. So
         // it is left out only if there is none, and not because one read has failed.
@@ -193,7 +198,7 @@ async fn read_side_file(path: PathBuf) -> Result<Bytes, StoreError> {
     on_disk(path, |path| {
         let file = host().open(path)?;
         let len = file.size()?;
-        if len > SIDE_FILE_BYTES_MAX {
+        if len > STATE_BYTES_MAX as u64 {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         let mut bytes = vec![0; len as usize];

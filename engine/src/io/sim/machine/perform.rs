@@ -154,6 +154,10 @@ impl Machine {
             {
                 return Err(Errno::EIO);
             }
+            Op::ReadAhead { pos, len, visitor: Some(visitor), .. } => {
+                let data = self.tree.file(inode);
+                visitor.visit(part(data.bytes(), *pos, data.readable_len(*pos).min(*len as usize)));
+            }
             // A power cut treats each sector independently, so early write-back changes nothing.
             Op::SyncRange { .. } | Op::ReadAhead { .. } => {}
             other => unreachable!("{other:?} is no file op"),

@@ -31,7 +31,7 @@ impl<I: Io> Recovery<'_, '_, I> {
 
     /// Cuts first segments without a valid batch, unless compaction has emptied them.
     pub(super) fn cut_empty_front(&mut self, logs: &[LogFiles]) -> Result<(), OpenError> {
-        let is_empty = |first: &&SegmentInit| first.end.pos == 0 && first.missing_after.is_none();
+        let is_empty = |first: &&SegmentInit| first.end.pos == 0 && first.damage.is_empty();
         while self.segments.len() > 1
             && !self.report.read_only
             && let Some(base) = self.segments.front().filter(is_empty).map(|first| first.base)

@@ -1,7 +1,7 @@
 //! Finds the keys of a compacted log whose latest record is in a lost range. Such a key returns to
 //! an older value, or to none, and a deleted one may return.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use super::{DamagedRange, DamagedSegment, StoppedLog};
 use crate::format::name::FileKind;
@@ -15,7 +15,6 @@ use crate::log::recovery::inspect::{DamageScan, ScanItem};
 use crate::log::recovery::listing::{self, LogFiles};
 use crate::log::recovery::order::OffsetBounds;
 use crate::log::recovery::{OpenError, path_of, with_file};
-use crate::types::Offset;
 
 /// No larger range or batch is decoded.
 const BYTES_MAX: u64 = 64 << 20;
@@ -30,62 +29,87 @@ pub struct LostKeys {
     pub without_successor: BTreeSet<Vec<u8>>,
 }
 
+/// Returns the keys of each range of these segments, in their order. It reads the log once.
 pub fn lost_keys<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    log: &StoppedLog,
+    segments: &[DamagedSegment],
+) -> Result<Vec<LostKeys>, OpenError> {
+    let failed = |base| OpenError::io("reading", path_of(&log.dir, base, FileKind::Log));
+    let mut all = Vec::new();
+    for segment in segments {
+        for range in &segment.ranges {
+            all.push((
+                range.damage.next,
+                keys_in(fs, log, segment, range).map_err(failed(segment.base))?,
+            ));
+        }
+    }
+    let keys = all.iter().flat_map(|(_, lost)| &lost.without_successor);
+    let mut latest: LatestOffsets = keys.map(|key| (key.clone(), -1)).collect();
+    let first = segments.iter().map(|segment| segment.base).min().filter(|_| !latest.is_empty());
+    let logs = listing::find(fs, &log.dir)?.logs;
+    for (at, files) in
+        logs.iter().enumerate().filter(|(_, it)| first.is_some_and(|first| it.base >= first))
+    {
+        let flushed = all.last().map(|(next, _)| *next).max(log.recovery_point).unwrap_or_default();
+        let order = OffsetBounds {
+            base: files.base,
+            next_base: logs.get(at + 1).map(|next| next.base),
+            flushed,
+        };
+        note_latest(fs, log, files, order, &mut latest).map_err(failed(files.base))?;
+    }
+    for (next, lost) in &mut all {
+        lost.without_successor.retain(|key| latest[key] < next.get());
+    }
+    Ok(all.into_iter().map(|(_, lost)| lost).collect())
+}
+
+/// The base offset of the last batch that has each key, or -1.
+type LatestOffsets = HashMap<Vec<u8>, i64>;
+
+fn keys_in<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     segment: &DamagedSegment,
     range: &DamagedRange,
-) -> Result<LostKeys, OpenError> {
+) -> Result<LostKeys, Errno> {
     let (mut lost, damage) = (LostKeys::default(), range.damage);
-    let (pos, path) =
-        (damage.pos + range.copy.len() as u64, path_of(&log.dir, segment.base, FileKind::Log));
-    if pos >= damage.end_pos {
-        return Ok(lost);
-    }
-    let mut bytes = vec![0; (damage.end_pos - pos).min(BYTES_MAX) as usize];
-    with_file(fs, &path, |fs, file| UnreadableBlocks::default().read_at(fs, file, pos, &mut bytes))
-        .map_err(OpenError::io("reading", &path))?;
-    // Zeros in place of an unreadable block would pass for keys.
-    if !damage.is_unreadable() {
+    let pos = damage.pos + range.copy.len() as u64;
+    if pos < damage.end_pos && !damage.is_unreadable() {
+        let mut bytes = vec![0; (damage.end_pos - pos).min(BYTES_MAX) as usize];
+        let path = path_of(&log.dir, segment.base, FileKind::Log);
+        with_file(fs, &path, |fs, file| fs.read_at(file, pos, &mut bytes))?;
         each_key(&bytes, |key| {
             lost.records += 1;
             lost.without_successor.insert(key.to_vec());
         });
     }
-    for files in listing::find(fs, &log.dir)?.logs.iter().filter(|files| files.base >= segment.base)
-    {
-        let path = path_of(&log.dir, files.base, FileKind::Log);
-        remove_later(fs, log, files, damage.next, &mut lost.without_successor)
-            .map_err(OpenError::io("reading", path))?;
-    }
     Ok(lost)
 }
 
-/// Removes the keys that a segment has from the offset `from` on, outside of transactions, which
-/// may be aborted.
-fn remove_later<I: Io>(
+/// Notes a segment's records outside of transactions, which may be aborted.
+fn note_latest<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     log: &StoppedLog,
     files: &LogFiles,
-    from: Offset,
-    keys: &mut BTreeSet<Vec<u8>>,
+    order: OffsetBounds,
+    latest: &mut LatestOffsets,
 ) -> Result<(), Errno> {
     with_file(fs, &path_of(&log.dir, files.base, FileKind::Log), |fs, file| {
-        let flushed = log.recovery_point.unwrap_or_default().max(from);
-        let order = OffsetBounds { base: files.base, next_base: None, flushed };
         let cursor = FileCursor::tolerant(file, files.len, UnreadableBlocks::default());
         let mut scan = DamageScan::new(&log.dir, cursor, order);
-        while !keys.is_empty()
-            && let Some(item) = scan.next(fs)?
-        {
+        while let Some(item) = scan.next(fs)? {
             if let ScanItem::Batch { pos, header } = item
-                && header.base_offset >= from.get()
                 && !header.is_transactional()
                 && header.total_len() as u64 <= BYTES_MAX
             {
                 let mut bytes = vec![0; header.total_len()];
                 fs.read_at(file, pos, &mut bytes)?;
-                each_key(&bytes, |key| _ = keys.remove(key));
+                each_key(&bytes, |key| {
+                    latest.get_mut(key).into_iter().for_each(|at| *at = header.base_offset)
+                });
             }
         }
         Ok(())

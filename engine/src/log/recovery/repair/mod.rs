@@ -7,11 +7,13 @@
 //! | File              | Purpose                                                      |
 //! |-------------------|--------------------------------------------------------------|
 //! | `survey.rs`       | finds the damaged ranges of each segment                     |
+//! | `correction.rs`   | restores the batches whose damage leaves no doubt            |
 //! | `transactions.rs` | finds the transactions that they touch, and the lost markers |
 //! | `keys.rs`         | finds the keys of a compacted log that lose their value      |
 //! | `filler.rs`       | builds the batches that replace lost ones                    |
 //! | `rewrite.rs`      | replaces a segment, safely against a crash                   |
 
+mod correction;
 mod filler;
 mod keys;
 mod rewrite;
@@ -23,10 +25,11 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 pub use keys::{LostKeys, lost_keys};
-pub use rewrite::rewrite_segment;
+pub use rewrite::rewrite_segments;
 pub use survey::survey;
 pub use transactions::{TransactionLosses, transaction_losses};
 
+use crate::format::batch::BatchHeader;
 use crate::format::index::IndexLimits;
 use crate::format::stored;
 use crate::log::Damage;
@@ -48,8 +51,8 @@ pub struct StoppedLog {
 #[derive(Debug)]
 pub struct DamagedSegment {
     pub base: Offset,
-    /// The size of its `.log`, or `None` if that file is missing.
-    pub len: Option<u64>,
+    /// The size of its `.log`.
+    pub len: u64,
     pub ranges: Vec<DamagedRange>,
     /// A journal has entries for it, so its damage is only made readable, and stays listed.
     pub is_journaled: bool,
@@ -59,6 +62,8 @@ pub struct DamagedSegment {
     /// The base offset of the next segment.
     next_base: Option<Offset>,
     events: Vec<TransactionEvent>,
+    /// A start has derived its `.txnindex` and the snapshot at its end across damage.
+    is_guessed: bool,
 }
 
 #[derive(Debug)]
@@ -66,6 +71,10 @@ pub struct DamagedRange {
     pub damage: Damage,
     /// The range ends the log after a crash, so it may have had more offsets than `damage` says.
     pub is_open_ended: bool,
+    /// The copy was made from the damaged bytes themselves.
+    pub is_corrected: bool,
+    /// What the damaged bytes begin with.
+    header: Option<BatchHeader>,
     /// Valid batches that replace the first bytes, or all.
     copy: Vec<u8>,
     /// The offset after them.
@@ -82,7 +91,8 @@ impl DamagedRange {
         for batch in stored::scan(bytes) {
             let fits = batch.header.base_offset >= end
                 && (batch.header.next_offset() <= next.get() || self.is_open_ended)
-                && (pos == end_pos || pos + (len + batch.bytes.len()) as u64 <= end_pos);
+                && (self.damage.is_cut_short()
+                    || pos + (len + batch.bytes.len()) as u64 <= end_pos);
             if !fits || !batch.crc_ok() {
                 break;
             }
@@ -102,8 +112,9 @@ impl DamagedRange {
     /// unknown, or if the damaged bytes were no part of the log.
     pub fn lost(&self) -> Option<Range<i64>> {
         let Damage { pos, end_pos, next, .. } = self.damage;
-        let is_whole = self.copy.len() as u64 >= (end_pos - pos).max(1);
-        let is_whole = is_whole && (pos < end_pos || self.copy_end == next);
+        let has_all_bytes = self.copy.len() as u64 >= (end_pos - pos).max(1);
+        let is_whole = has_all_bytes
+            && (self.copy_end >= next || self.is_corrected || !self.damage.is_cut_short());
         (!is_whole).then(|| self.copy_end.get()..next.max(self.copy_end).get())
     }
 }

@@ -13,7 +13,7 @@ use crate::format::txn_index::AbortedTxn;
 use crate::io::{Completion, Errno, FileId, Io};
 use crate::log::{AbortedLookup, FileRange, Located, Partition, View};
 use crate::shard::fetch::lookup::{lost_index_error, poll_lookup};
-use crate::types::Offset;
+use crate::types::{Micros, Offset};
 
 /// What a fetch asks of one partition.
 #[derive(Copy, Clone, Debug)]
@@ -168,5 +168,15 @@ fn range<I: Io>(
         access.cache.finish(chunk.key);
     }
     let (file, segment) = (chunk.file.clone(), chunk.segment);
-    Located::Range(FileRange { file, pos, len, first_batch_len, at_end: false, segment })
+    Located::Range(FileRange {
+        file,
+        pos,
+        len,
+        first_batch_len,
+        at_end: false,
+        segment,
+        generation: None,
+        is_checked: !access.cache.is_cold(chunk.key),
+        appended_at: Micros(0),
+    })
 }

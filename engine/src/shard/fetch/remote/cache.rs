@@ -5,6 +5,7 @@
 //! readers share it.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -13,7 +14,7 @@ use super::allowance::CacheAllowance;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow, ChunkTable};
 use crate::io::op::OpenHow;
 use crate::io::{Completion, FileId, Io, Op, Outcome};
-use crate::log::SharedFile;
+use crate::log::{CheckNeed, SharedFile};
 use crate::messages::chunk_index::ChunkIndex;
 use crate::messages::downloads::{
     CacheKey, Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
@@ -96,6 +97,8 @@ struct CacheEntry {
     download: Download,
     usage: Usage,
     was_prefetched: bool,
+    /// The page cache has lost some of the file, so every fetch checks its batches.
+    is_cold: bool,
     ordered_at: Micros,
     used_at: Micros,
     /// Its key in [`ChunkCache::by_use`].
@@ -385,6 +388,7 @@ impl ChunkCache {
             download: get,
             usage,
             was_prefetched: usage == Usage::Prefetched,
+            is_cold: false,
             ordered_at: cx.events.now(),
             used_at: cx.events.now(),
             stamp: self.last_stamp,
@@ -514,16 +518,33 @@ impl ChunkCache {
         }
     }
 
-    pub fn owns(&self, file: FileId) -> bool {
-        self.files.iter().rev().any(|(_, open)| open.id() == file)
+    fn key_of(&self, file: FileId) -> Option<CacheKey> {
+        self.files.iter().rfind(|(_, open)| open.id() == file).map(|(key, _)| *key)
+    }
+
+    pub(super) fn is_cold(&self, key: CacheKey) -> bool {
+        self.entries.get(&key).is_none_or(|entry| entry.is_cold)
+    }
+
+    /// Notes that a file is read from the drive.
+    pub fn note_cold(&mut self, file: FileId) {
+        if let Some(entry) = self.key_of(file).and_then(|key| self.entries.get_mut(&key)) {
+            entry.is_cold = true;
+        }
+    }
+
+    /// The check of these bytes of a chunk's file.
+    pub fn check_of(&self, file: FileId, bytes: Range<u64>) -> CheckNeed {
+        match self.key_of(file).and_then(|key| self.peek(key)) {
+            Some(Content::Chunk(index)) => CheckNeed::Check(Box::new(index.check(bytes))),
+            _ => CheckNeed::Lookup,
+        }
     }
 
     /// Drops the chunk of a file that could not be read, so that it is downloaded again. Returns
     /// false if the file is not the cache's.
     pub fn discard<I: Io>(&mut self, cx: &mut Context<'_, I>, file: FileId) -> bool {
-        let Some(&(key, _)) = self.files.iter().find(|(_, open)| open.id() == file) else {
-            return false;
-        };
+        let Some(key) = self.key_of(file) else { return false };
         if key.chunk.is_some() {
             self.remove(cx, key);
         }

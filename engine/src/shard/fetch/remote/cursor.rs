@@ -78,7 +78,11 @@ impl SpanRead {
         log: &mut Partition,
         done: Option<Completion>,
     ) -> Poll<Result<(), Unavailable>> {
-        match ready!(poll_lookup(access.cx, access.reader.task, self, log, done)) {
+        let polled = poll_lookup(access.cx, access.reader.task, self, log, done);
+        if polled.is_pending() {
+            access.cache.note_cold(self.chunk.file.id());
+        }
+        match ready!(polled) {
             Ok(true) => Poll::Ready(Ok(())),
             Ok(false) | Err(_) => Poll::Ready(Err(access.unreadable(&self.chunk))),
         }
