@@ -111,6 +111,11 @@ impl ServerSpec {
         flag_value(&self.flags, "--io") == Some("direct")
     }
 
+    /// Returns false if the server is told to send records from the drive unchecked.
+    pub fn checks_reads(&self) -> bool {
+        flag_value(&self.flags, "--check-reads") != Some("off")
+    }
+
     pub fn describe(&self) -> String {
         let settings = self.topic_config.join(" ");
         let server = match (&self.server, &self.kafka, &self.binary) {

@@ -102,7 +102,8 @@ impl<'a> HotColdResults<'a> {
     }
 
     pub fn build(&self) -> RunReport {
-        let is_direct = self.case(MEMORY.fetch).workload.target().is_some_and(|it| it.is_direct());
+        let target = self.case(MEMORY.fetch).workload.target();
+        let is_direct = target.is_some_and(|it| it.is_direct());
         let findings = if is_direct {
             let text = "it bypasses the page cache, so the row 'hot' reads from the disk whatever \
                         the block cache lacks, and --cold-reads has no effect.";
@@ -122,9 +123,11 @@ impl<'a> HotColdResults<'a> {
         let remote = self.rows.bucket.iter().flat_map(|_| self.remote());
         RunReport {
             asked: format!(
-                "{} Live: 10,000 records/s of 1 KiB. The catch-up is that on {}.",
+                "{} Live: 10,000 records/s of 1 KiB. The catch-up is that on {}. Cold batches \
+                 are sent {} a check of their CRC.",
                 self.shape(),
-                self.old_bytes("behind, cold")
+                self.old_bytes("behind, cold"),
+                if target.is_none_or(|it| it.checks_reads()) { "after" } else { "without" }
             ),
             sentences,
             notes: reach.into_iter().chain(self.smaller_log()).chain(remote).collect(),
