@@ -35,8 +35,9 @@ Examples:
 It rebuilds .index, .timeindex, .txnindex and .snapshot files as a broker's
 recovery does: those that `ringlog verify` finds invalid, or every one with
 --all. It never modifies a log. Stop the server first. After an unclean shutdown
-it leaves the files of segments that may be unflushed to the server's recovery. It changes no file from a damaged
-segment on, because `ringlog repair` needs them.")]
+it leaves the files of segments that may be unflushed to the server's recovery.
+It changes no file from a damaged segment on, because `ringlog repair` needs
+them.")]
 pub struct IndexRebuildArgs {
     /// The directory of a partition.
     #[arg(value_name = "PARTITION_DIR", value_parser = directory)]

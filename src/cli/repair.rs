@@ -16,7 +16,7 @@ use crate::io::buffers::Pool;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-use crate::log::repair::DamagedSegment;
+
 use crate::server::config::remote::StoreArgs;
 use crate::server::dirs::repair::{PartitionRepair, Repair, RepairOutcome};
 use crate::server::remote::repair::take_copies;
@@ -138,7 +138,7 @@ fn require_no_bucket(repair: &Repair, data_dir: &Path) -> Result<(), Failure> {
     // A partition whose records are all in ticks has no manifest.
     let has_bucket = claim_on_bucket(data_dir).is_some();
     let is_copied = |one: &&PartitionRepair| {
-        one.segments.iter().any(DamagedSegment::has_loss)
+        one.segments.iter().any(|segment| segment.has_loss())
             && (has_bucket || one.log.dir.join(SAVED_MANIFEST_FILE).exists())
     };
     match repair.partitions.iter().find(is_copied) {

@@ -16,7 +16,7 @@ use super::{Failure, interrupt};
 use crate::format::checkpoint::parse_offsets;
 use crate::format::identity::{MetaProperties, render_uuid};
 use crate::io::process::lock::is_held_by_ringlog;
-use crate::log::datadir::META;
+
 use crate::policy::units::parse_size;
 use crate::server::dirs::read_stopped_topics;
 use crate::server::remote::socket::is_standby_dir;
@@ -40,7 +40,8 @@ Examples:
 It scans every log and checks CRCs, records and offset order. Then it checks the
 indexes, producer snapshots, leader epochs, checkpoints and file names against
 the logs. The server may be running; a finding then counts only if a second scan
-repeats it. It changes no file, but reports damaged records to the server, which then lists them.
+repeats it. It changes no file, but reports damaged records to the server, which
+then lists them.
 
 Exit codes: 0 if everything is valid, 1 for findings, 2 for bad usage. Each
 finding gives its location, its effect and a remedy.")]
@@ -128,8 +129,10 @@ fn own_files(dir: &Path, watch: &mut dyn Reporter) {
 /// keeps the rows of moved partitions for a while, so it counts only without a topic file.
 fn check_partitions(dir: &Path, reporter: &mut dyn Reporter) {
     let read = |name| read_small(&dir.join(name)).ok().flatten().unwrap_or_default();
-    let id =
-        MetaProperties::parse(&read(META)).ok().and_then(|meta| meta.directory_id).map(render_uuid);
+    let id = MetaProperties::parse(&read(verify::META))
+        .ok()
+        .and_then(|meta| meta.directory_id)
+        .map(render_uuid);
     let Some(file) = read_stopped_topics(dir) else {
         let rows = parse_offsets(&read(CHECKPOINTS[0])).unwrap_or_default();
         let expected = rows.iter().map(|row| (&*row.topic, row.partition));

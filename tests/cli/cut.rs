@@ -83,7 +83,7 @@ fn damage_is_skipped_only_on_request() {
     let (code, out, error) = server.run(&["consume", "t"]);
     assert_eq!(code, 1);
     assert!(out.ends_with("line 4\n"), "{out}");
-    assert!(error.contains("batch at offset 5"), "{error}");
+    assert!(error.contains("offsets 5 to 6 (exclusive) are lost"), "{error}");
     let (code, out, error) = server.run(&["consume", "t", "--skip-damage"]);
     assert_eq!(code, 0, "{error}");
     let all: String = (0..10).filter(|at| *at != 5).map(|at| format!("line {at}\n")).collect();

@@ -21,6 +21,7 @@ mod loss;
 mod manual;
 mod many;
 mod memory;
+mod missing;
 mod notify;
 mod offsets_decoder;
 mod owner;

@@ -300,7 +300,7 @@ fn faults_of_every_derived_file_are_found() {
             },
             &["producer snapshot"],
         ),
-        ("shapes", "leader-epoch-checkpoint", |b| *b = b"0\n1\n0 0\n".to_vec(), &["leader epochs"]),
+        ("shapes", "leader-epoch-checkpoint", |b| b[6] = b'9', &["leader epochs"]),
         ("shapes", "partition.metadata", |b| b.truncate(14), &["partition metadata"]),
     ];
     for (topic, name, change, kinds) in cases {

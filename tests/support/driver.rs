@@ -433,9 +433,28 @@ impl Driver {
                     let result = self.open_file(&path, how)?;
                     lookup.opened(&mut self.log, result);
                 }
-                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+                LookupStep::Failed { path, errno } => {
+                    assert!(self.inspect()?, "{}: {errno}", path.display());
+                    lookup = OffsetLookup::new(at, bytes_max, true).with_view(view);
+                }
             }
         }
+    }
+
+    /// Inspects the suspect bytes, as the server does. Returns true if there were any.
+    pub fn inspect(&mut self) -> Result<bool, Stopped> {
+        let mut has_inspected = false;
+        // An active segment is rolled and flushed first.
+        for _ in 0..2 {
+            while let Some(inspection) = self.log.next_inspection(self.io.wall_ms()) {
+                let (base, mut io) = (inspection.base, self.world.engine());
+                let found = inspection.run(&mut BlockingFs::new(&mut io, Pool::new(4 << 20)));
+                self.log.inspected(base, found);
+                has_inspected = true;
+            }
+            self.rest()?;
+        }
+        Ok(has_inspected)
     }
 
     pub fn by_time(&mut self, when: TimeQuery) -> Result<Option<(Offset, WallMs)>, Stopped> {
@@ -454,7 +473,10 @@ impl Driver {
                     let result = self.open_file(&path, how)?;
                     lookup.opened(&mut self.log, result);
                 }
-                LookupStep::Failed { path, errno } => panic!("{}: {errno}", path.display()),
+                LookupStep::Failed { path, errno } => {
+                    assert!(self.inspect()?, "{}: {errno}", path.display());
+                    lookup = TimeLookup::new(when, view);
+                }
             }
         }
     }

@@ -292,6 +292,7 @@ const METHODS_STAND_IN: &[(&str, &str, &[&str])] = &[
             "engine/src/log/partition/requests.rs",
             "engine/src/log/partition/accessors.rs",
             "engine/src/log/partition/rollback.rs",
+            "engine/src/log/partition/checked.rs",
             "engine/src/log/partition/close.rs",
             "engine/src/log/partition/compacted.rs",
             "engine/src/log/partition/inspected.rs",

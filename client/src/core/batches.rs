@@ -145,8 +145,8 @@ impl Decoder {
     }
 }
 
-/// Describes a batch whose successor in `bytes` goes back. No CRC covers a base offset, so either of
-/// the two may be damaged.
+/// Describes a batch whose successor in `bytes` goes back. No CRC covers a base offset, so either
+/// of the two may be damaged.
 fn overlap(found: &BatchRef<'_>, bytes: &[u8]) -> Option<String> {
     let next = stored::parse_header(bytes.get(found.pos + found.bytes.len()..)?).ok()?;
     let (base, last) = (next.base_offset, found.header.last_offset());
@@ -166,4 +166,28 @@ fn past_end(header: &BatchHeader, end: i64) -> String {
 /// field unset, so the inner offsets may be higher.
 fn is_unnumbered(header: &BatchHeader) -> bool {
     header.magic == MAGIC_V1 && header.base_offset == 0 && header.codec() != Some(Codec::None)
+}
+
+#[cfg(test)]
+mod tests {
+    use ringlog_wire::format::batch::{Codec, assign};
+    use ringlog_wire::format::builder::BatchBuilder;
+
+    use super::*;
+
+    /// The base offset of the second of three batches has jumped ahead, within the log.
+    #[test]
+    fn offsets_that_go_backwards_are_damage_and_no_record_is_skipped() {
+        let bytes = [0, 65, 2].map(|base| {
+            let mut builder = BatchBuilder::new();
+            builder.append(None, Some(b"value"), &[], 1);
+            let mut batch = builder.finish(Codec::None, None).unwrap().to_vec();
+            assign(&mut batch, base, 0).unwrap();
+            batch
+        });
+        let (bytes, mut seen) = (bytes.concat(), 0);
+        let (mut decoder, mut rest) = (Decoder::new(1 << 20), &bytes[..]);
+        let done = decoder.hand_out(&mut rest, (0, 100), |_| false, &mut |_, _| seen += 1);
+        assert_eq!((seen, done.position, done.fault.is_some()), (1, 1, true));
+    }
 }

@@ -157,7 +157,7 @@ pub fn has_other_epoch(header: &BatchHeader, epochs: &[EpochStart]) -> bool {
 }
 
 /// Returns true if a batch's leader epoch is damaged. The checkpoint has no checksum either, so the
-/// batch must also be out of order with the epochs `before` and `after` it.
+/// batch must also be out of order with the epochs `before` and `after` it, and alone in that.
 pub fn is_epoch_damaged(
     header: &BatchHeader,
     epochs: &[EpochStart],
@@ -168,7 +168,7 @@ pub fn is_epoch_damaged(
     let least = before.unwrap_or(after.map_or(listed, |after| after.min(listed)));
     let greatest = after.unwrap_or(before.map_or(listed, |before| before.max(listed)));
     let is_in_order = (least..=greatest).contains(&header.leader_epoch);
-    has_other_epoch(header, epochs) && !is_in_order
+    has_other_epoch(header, epochs) && !is_in_order && after != Some(header.leader_epoch)
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@
 //! <base> <pos> <end pos> <first> <next> <reason>     one row for each damaged part
 //! ```
 //!
-//! The reason is a name of [`CutReason`]. A row without bytes stands for records that are missing at
-//! the end of its file.
+//! The reason is a name of [`CutReason`]. A row without bytes stands for records that are missing
+//! at the end of its file.
 
 use std::fmt::Write;
 use std::ops::Range;
@@ -141,7 +141,8 @@ mod tests {
         assert_eq!(parse(b"0\n1\n100 77 154 101 103 unreadable\n"), Ok(vec![unreadable]));
         assert_eq!(parse(b""), Ok(vec![]));
         for wrong in [
-            "100 77 77 101 103 checksum",
+            "100 77 77 101 101 checksum",
+            "100 77 76 101 103 checksum",
             "100 77 154 99 103 checksum",
             "100 77 154 104 103 checksum",
             "100 77 154 101 103 luck",

@@ -395,7 +395,8 @@ fn is_linked_partition<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, name: &st
     let warn = |errno: &Errno| {
         let path = path.display();
         tracing::warn!(
-            "{path} is not served: its symbolic link leads nowhere ({errno}). Mount that drive, and restart"
+            "{path} is not served: its symbolic link leads nowhere ({errno}). Mount that drive, \
+             and restart"
         );
     };
     PartitionDir::parse(name).is_ok()

@@ -288,7 +288,7 @@ impl LoadedDir {
         std::mem::take(&mut self.arrivals)
     }
 
-    /// Gives a copy its final name as a partition of `topic`, or else discards it. The caller syncs.
+    /// Gives a copy its final name as a partition of `topic`, or discards it. The caller syncs.
     pub(super) fn end_arrival<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,

@@ -36,7 +36,9 @@ pub type Locker<'l> = &'l mut dyn FnMut(&Path) -> Result<Option<DirLock>, LockEr
 
 type OpenResult<T = ()> = Result<T, ControlError>;
 
-pub(super) const GIVEN_UP: &str = "`ringlog dirs remove` has given this drive up, so its records are outdated. Mount the drive that has replaced it, leave its --data-dir out, or empty it and add it as a new one";
+pub(super) const GIVEN_UP: &str = "`ringlog dirs remove` has given this drive up, so its records \
+    are outdated. Mount the drive that has replaced it, leave its --data-dir out, or empty it and \
+    add it as a new one";
 
 /// The result of reading a directory's `meta.properties`.
 enum MetaState {

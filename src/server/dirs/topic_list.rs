@@ -191,7 +191,8 @@ pub(super) fn age_of_copies<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> St
         users.map(|it| format!("the users {it} ago")),
     ];
     format!(
-        "the first directory is lost, so the copies in {} are used. They got {}, and lack any later change",
+        "the first directory is lost, so its copies in {} are used. They lack any change since \
+         they were written: {}",
         dir.display(),
         Vec::from_iter(ages.into_iter().flatten()).join(" and ")
     )

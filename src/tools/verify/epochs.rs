@@ -18,7 +18,7 @@ pub(super) struct Epochs {
     /// The file may lack epochs from before this offset. `None` if the log start is not known.
     log_start: Option<i64>,
     first_fault: Option<(String, i64)>,
-    /// The last batch with its position, which the next one helps to judge, and the epoch before it.
+    /// The last batch with its position, which waits for the next one, and the epoch before it.
     pending: Option<(BatchHeader, u64)>,
     before: Option<i32>,
 }

@@ -14,6 +14,7 @@ pub(crate) mod reports;
 mod second_scan;
 mod segment;
 
+use std::collections::HashSet;
 use std::io;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,7 @@ pub(crate) use second_scan::SecondScan;
 const KNOWN_FILES: [&str; 3] = [".lock", CLEAN_MARKER, META];
 /// Prefix of the server's own files: topics, producer ids, calibration.
 const OWN_PREFIX: &str = "ringlog-";
-const META: &str = "meta.properties";
+pub(crate) const META: &str = "meta.properties";
 /// Prefix of the disk probe's temporary files, which a killed server leaves behind.
 const PROBE_PREFIX: &str = ".ringlog-probe-";
 /// A directory in which a broker caches indexes of remote segments.
@@ -137,9 +138,15 @@ pub(crate) fn missing_partitions<'t>(
     expected: impl Iterator<Item = (&'t str, i32)>,
     reporter: &mut dyn Reporter,
 ) {
-    for path in
-        expected.map(|(topic, index)| dir.join(dir_name(topic, index))).filter(|it| !it.is_dir())
-    {
+    let names = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|it| it.file_name());
+    let deleted = HashSet::<String>::from_iter(names.filter_map(|name| {
+        let found = PartitionDir::parse(name.to_str()?).ok()?;
+        (found.state == DirState::Delete).then(|| dir_name(found.topic, found.partition))
+    }));
+    // A broker's checkpoint keeps a partition for a while after its deletion.
+    let names = expected.map(|(topic, index)| dir_name(topic, index));
+    let paths = names.filter(|name| !deleted.contains(name)).map(|name| dir.join(name));
+    for path in paths.filter(|it| !it.is_dir()) {
         let fault = format!("{source} has this partition here, but its directory is missing");
         reporter.finding(Finding::new(FindingKind::MissingPartition, path, fault));
     }

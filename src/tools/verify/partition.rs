@@ -92,7 +92,8 @@ fn names(listing: &Listing, reporter: &mut dyn Reporter) {
     }
     for guess in listing.guesses.iter().filter(|guess| guess.undecided < guess.until) {
         let text = format!(
-            "damage may hide the end of a transaction, so read_committed consumers wait at offset {} until it is repaired",
+            "damage may hide the end of a transaction, so read_committed consumers wait at \
+             offset {} until it is repaired",
             guess.undecided
         );
         reporter.note(&listing.dir.join(guess.file_name()), text);

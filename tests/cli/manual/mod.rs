@@ -1,6 +1,7 @@
 //! The manual is true: its commands print what it shows, its links lead somewhere, and its
 //! reference is current. `CONTRIBUTING.md` explains the comments that a page may have.
 
+mod advice;
 mod page;
 mod reference;
 mod shell;

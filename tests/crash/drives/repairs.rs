@@ -5,6 +5,8 @@ use std::rc::Rc;
 
 use ringlog_engine::format::batch::scan;
 use ringlog_engine::format::damage::Suspect;
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::stats::{RemoteRequest, RemoteResponse};
 use ringlog_wire::types::Micros;
@@ -25,7 +27,8 @@ fn the_loss_of_any_batch_or_marker_changes_the_outcome_of_no_transaction() {
         for batch in scan(content) {
             let (site, pos) = (site.copy(0), batch.pos + batch.bytes.len() / 2);
             println!("{path:?}: {:?}", batch.header);
-            assert!(site.world.flip(path, pos as u64, 4));
+            // One wrong bit in a marker would be corrected.
+            assert!(site.world.flip(path, pos as u64, 6));
             let damaged = site.world.read_file(path);
             assert_eq!(repair(&site, "kept-0", false), Err("a loss".into()));
             assert_eq!(site.world.read_file(path), damaged);
@@ -135,7 +138,8 @@ fn a_repair_moves_no_batch_that_the_journal_of_another_directory_will_write() {
     let (site, _) = Site::filled(false, Ending::Kill);
     let site = site.copy(0);
     let to = site.dirs.iter().find(|dir| **dir != site.dir_of("t-0")).unwrap();
-    site.operator(false).move_partitions(&["t-0".into()], to).unwrap();
+    let (mut io, from) = (site.world.engine(), site.dir_of("t-0").join("t-0"));
+    BlockingFs::new(&mut io, Pool::new(1 << 20)).rename(&from, &to.join("t-0")).unwrap();
     let (path, intact) = site.segments("t-0").pop().unwrap();
     assert!(site.world.spoil(&path, 0));
     assert_eq!(repair(&site, "t-0", true), Ok(true));

@@ -112,7 +112,8 @@ fn recover(
                 assert!(offline.values().all(|why| why.contains("ringlog repair")), "{offline:?}");
                 site.stop(server);
                 assert_listed(site, &contents.failures());
-                if offline.is_empty() && contents.failures().is_empty() {
+                let is_undecided = contents.logs.keys().any(|name| site.is_undecided(name));
+                if offline.is_empty() && contents.failures().is_empty() && !is_undecided {
                     break;
                 }
                 if offline.is_empty() { "listed and repaired" } else { "offline until the repair" }

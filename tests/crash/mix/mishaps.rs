@@ -38,7 +38,7 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
     (it.mishap.is_none() && it.has_mishaps).then_some(())?;
     let log = it.pick(&[0, 1, KEPT, KEPT]);
     let (dir, point) = (wear::dir_of(&it.world, log)?, wear::recovery_point(&it.world, log)?);
-    let (kind, names) = (it.prng.below(8), it.world.list(&dir));
+    let (kind, names) = (it.prng.below(6), it.world.list(&dir));
     let extension = if kind == 0 { ".txnindex" } else { ".log" };
     let names = Vec::from_iter(names.iter().filter(|name| name.ends_with(extension)));
     let base = |at: usize| names.get(at)?.split('.').next()?.parse::<i64>().ok();
@@ -54,7 +54,7 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
             (lose(it, &path, &intact), "deleted or shortened segments")
         }
         _ => {
-            let wants_marker = it.prng.coin();
+            let wants_marker = it.prng.below(3) > 0;
             let batches = scan(&intact).filter(|batch| batch.header.next_offset() <= point);
             let batches =
                 Vec::from_iter(batches.filter(|it| it.header.is_control() == wants_marker));

@@ -4,8 +4,8 @@
 //! or loses the power, also while it starts. With `standbys`, the topics have `remote.acks`, and
 //! the same promises must outlast the machine. Odd seeds create `plain` without that setting, and
 //! `remote_acks` switches it. `defaults` leaves flags out. `pressure` gives most processes tiny
-//! limits. `wear` and `mishaps` damage the files, and `maintenance` repairs and moves them. `expiry` makes
-//! clocks jump, and has two more topics.
+//! limits. `wear` and `mishaps` damage the files, and `maintenance` repairs and moves them.
+//! `expiry` makes clocks jump, and has two more topics.
 //!
 //! | Topic   | Has                                                                              |
 //! |---------|----------------------------------------------------------------------------------|
@@ -527,6 +527,11 @@ impl Simulation {
             }
             return;
         }
+        self.work_offline(is_cut, has_started && !had_dead_dir, matches!(stopped, Ok(true)));
+    }
+
+    /// Runs offline commands and damages files. The last process `has_opened_all` directories.
+    fn work_offline(&mut self, is_cut: bool, has_opened_all: bool, has_stopped: bool) {
         maintenance::empty_old_drive(self);
         if self.prng.below(3) > 0 {
             mishaps::undo(self);
@@ -539,12 +544,12 @@ impl Simulation {
             (0..4).find_map(|_| wear::spoil_a_page(self));
         }
         // A start renews what is damaged, so no file and its copy are damaged together.
-        let is_renewed = has_started && !had_dead_dir && self.tasks.count(Role::BadSector) == 0;
-        if is_renewed && is_cut && self.prng.coin() {
-            (0..4).find_map(|_| mishaps::maybe_happen(self));
+        let is_renewed = has_opened_all && self.tasks.count(Role::BadSector) == 0;
+        if is_renewed && is_cut {
+            (0..8).find_map(|_| mishaps::maybe_happen(self));
         }
         if self.is_worn && is_renewed && !self.has_old_drive {
-            wear::damage_another_file(self, matches!(stopped, Ok(true)));
+            wear::damage_another_file(self, has_stopped);
         }
     }
 

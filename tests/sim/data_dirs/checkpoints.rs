@@ -16,7 +16,7 @@ use ringlog_wire::types::ShardId;
 
 use super::harness::{Server, paths, with};
 use super::returning::{AB, mv, run_and_stop};
-use crate::support::log_capture::warnings;
+
 use crate::support::offset;
 
 const ROW: &str = "0\n1\nt 1 7\n";
@@ -113,14 +113,13 @@ fn a_moved_partition_takes_its_rows_along() {
 }
 
 #[test]
-fn a_move_out_of_an_absent_directory_is_reported() {
+fn a_partition_that_was_moved_out_of_an_absent_directory_serves_no_deleted_record() {
     let world = checkpointed();
     mv(&world, "/b/t-1", "/a/t-1");
-    let (spec, said) = warnings(|| opened_with(&world, &["/a"]));
-    assert!(!spec.clean);
-    assert!(said.iter().any(|line| line.contains("/a/t-1 was moved from /b")), "{said:#?}");
-    Server::start(&world, &["/a"]).unwrap().stop(&[]);
+    let server = Server::start(&world, &["/a"]).unwrap();
+    let why = server.why_offline("t", 1).unwrap();
+    assert!(why.contains("/a/t-1 was moved from /b"), "{why}");
+    server.stop(&[]);
     world.kill();
-    mv(&world, "/a/t-1", "/b/t-1");
     assert!(has_offsets_7(&opened_with(&world, &AB)), "the advice works");
 }

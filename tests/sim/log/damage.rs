@@ -179,8 +179,7 @@ fn lookups_by_time_go_on_after_a_bad_header() {
     }
 }
 
-/// A bit flips among the records. A fetch passes such a batch on, because its reader checks it. But
-/// a lookup by time must not use times from it.
+/// A bit flips among the records, and a lookup by time is the first to meet it.
 #[test]
 fn lookups_by_time_do_not_use_a_batch_with_a_wrong_checksum() {
     for (number, pos) in written(&world(3)).into_iter().enumerate() {
@@ -190,6 +189,7 @@ fn lookups_by_time_do_not_use_a_batch_with_a_wrong_checksum() {
         break_byte(&world, pos + HEADER_LEN + 2);
         let mut driver = Driver::start(&world, config()).unwrap();
         check_times(&mut driver, first..first + 2);
+        driver.inspect().unwrap();
         assert_eq!(driver.log.damage(), (1, offset(first)));
         driver.settle().unwrap();
         let row = listed(&world)[0];
@@ -238,10 +238,9 @@ fn damage_in_front_of_known_damage_ends_there() {
     assert!(matches!(driver.locate(offset(4), 1_000).unwrap(), Located::Range(_)));
 }
 
-/// Unflushed records may be a torn tail after the next crash. So a fetch reports damage among them,
-/// but it is not listed.
+/// Unflushed records may be a torn tail after the next crash, which is no damage.
 #[test]
-fn damage_among_unflushed_records_is_not_listed() {
+fn damage_among_unflushed_records_is_listed_once_they_are_flushed() {
     let world = world(5);
     let config = LogConfig { flush: "os".parse().unwrap(), ..config() };
     let mut driver = Driver::fresh(&world, config.clone());
@@ -254,7 +253,7 @@ fn damage_among_unflushed_records_is_not_listed() {
     let met = driver.locate(offset(0), 1_000).unwrap();
     assert!(matches!(met, Located::Corrupt { .. }), "{met:?}");
     driver.settle().unwrap();
-    assert_eq!((driver.log.damage().0, listed(&world)), (0, Vec::new()));
+    assert_eq!((driver.log.durable_end(), listed(&world).len()), (offset(3), 1));
 }
 
 /// The newest record was deleted, and later ones were not. `Max` finds the newest of those that are

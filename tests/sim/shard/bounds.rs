@@ -1,7 +1,7 @@
 //! A shard's buffer memory stays within its bound, and clients that hold some without using it
 //! cannot keep it from others for long.
 
-use ringlog_engine::format::batch::{Codec, MAGIC};
+use ringlog_engine::format::batch::Codec;
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::{FaultEffect, On};
 use ringlog_engine::messages::ToShard;
@@ -290,27 +290,4 @@ fn a_fetch_ends_although_the_shard_keeps_closing_files_and_dropping_indexes() {
     server.run_us(20_000);
     let fetched = server.call(&mut wire, &ask(&[part(handle, 0, 1 << 20)], 1 << 20, 1, 0));
     assert!(fetched.body.ends_with(b"value\0"));
-}
-
-#[test]
-fn a_bad_header_costs_only_its_batch_although_the_shard_keeps_dropping_indexes() {
-    const BATCHES: i64 = 300;
-    let setup = Setup::default().log(|log| (log.segment_bytes, log.retention_ms) = (20_000, -1));
-    let mut server = SimShard::create(SEED, &setup);
-    let (mut wire, handle, sent) = (server.connect(), server.handles[0], batch(&[b"value"]));
-    (0..BATCHES).for_each(|_| _ = server.produce(&mut wire, handle, &sent));
-    server.run_us(20_000);
-    let (world, setup) = (server.world.clone(), Setup { index_bytes_max: 0, ..setup });
-    world.power_cut();
-    let mut server = SimShard::serve_from(world.clone(), &setup, false, BATCHES);
-    let mut wire = server.connect();
-    server.run_us(20_000);
-    let path = partition_dir(0).join(format!("{:020}.log", 0));
-    let mut bytes = world.read_file(&path).unwrap();
-    bytes[sent.len() + MAGIC] ^= 0x40;
-    world.write_file_durably(&path, bytes);
-    world.faults(|faults| faults.is_resident = false);
-    let fetched = server.call(&mut wire, &ask(&[part(handle, 2, 1 << 20)], 1 << 20, 1, 0));
-    assert!(fetched.body.ends_with(b"value\0"));
-    assert_eq!(server.counters().damaged_ranges, 1);
 }

@@ -143,7 +143,11 @@ impl Partition {
     /// page cache, and the other two witnesses must not speak against them again.
     fn acquit(&mut self, number: u32, base: Offset) {
         let dir = self.common.dir.display();
-        log_seldom!(warn, %dir, %base, "the refused batches are valid on the drive: a cache, the index or the leader epochs were wrong");
+        log_seldom!(
+            warn, %dir, %base,
+            "the refused batches are valid on the drive: a cache, the index or the leader epochs \
+             were wrong"
+        );
         self.segments
             .get_mut(number)
             .expect("it was just inspected")

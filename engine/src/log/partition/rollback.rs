@@ -118,7 +118,9 @@ impl Partition {
         if self.health.is_healthy() && active.open_file().is_some_and(is_unlinked) {
             let path = self.common.dir.join(file_name(active.base().get(), FileKind::Log));
             tracing::error!(
-                "{} was deleted while the server had it open, so its partition takes no more appends. Consumers can read its records until the server stops; the next start reports what is lost",
+                "{} was deleted while the server had it open, so its partition takes no more \
+                 appends. Consumers can read its records until the server stops; the next start \
+                 reports what is lost",
                 path.display()
             );
             self.stop_appends(path, 0, Errno::ENOENT, now);

@@ -13,11 +13,11 @@ use super::listing::LogFiles;
 use super::read_derived;
 use super::resync::next_batch;
 use super::scan::ScanResult;
-use super::snapshots::Replay;
-use super::{MARKER_BYTES_MAX, OpenError, path_of, remove_file, with_file};
-use crate::format::batch::{BatchHeader, RECORDS};
+
+use super::{OpenError, path_of, remove_file, with_file};
+
 use crate::format::checksum::crc32c;
-use crate::format::marker::Marker;
+
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::snapshot::{self, ProducerEntry};
 use crate::format::txn_index::{self, AbortedTxn, CHECKSUMS_FILE, TXN_ENTRY_LEN, TxnIndexChecksum};
@@ -193,7 +193,7 @@ impl AbortedCheck {
                 pos = next_batch(fs, &mut cursor, pos, log.base)?.map_or(cursor.len, |(at, _)| at);
                 continue;
             };
-            if let Some(marker) = marker_at(fs, &mut cursor, pos, &header)? {
+            if let Some(marker) = cursor.marker(fs, pos, &header)? {
                 let had_records = self.open.remove(&marker.producer_id);
                 let found =
                     entries.binary_search_by_key(&header.last_offset(), |it| it.last_offset);
@@ -216,34 +216,6 @@ fn read_snapshot<I: Io>(
 ) -> Result<Option<Vec<ProducerEntry>>, OpenError> {
     let bytes = read_derived(fs, path)?;
     Ok(bytes.and_then(|bytes| snapshot::parse(&bytes).ok()))
-}
-
-/// Decodes the batch at `pos`, if it is a marker.
-fn marker_at<I: Io>(
-    fs: &mut BlockingFs<'_, I>,
-    cursor: &mut FileCursor,
-    pos: u64,
-    header: &BatchHeader,
-) -> Result<Option<Marker>, Errno> {
-    let len = header.total_len();
-    if !header.is_control() || len > MARKER_BYTES_MAX {
-        return Ok(None);
-    }
-    let payload = cursor.bytes(fs, pos, len)?.get(RECORDS..len).unwrap_or_default();
-    Ok(Marker::decode(header, payload).map(|(marker, _)| marker))
-}
-
-/// Returns the transaction that the batch at `pos` aborts, if it has records in this log. Call this
-/// before the batch is applied to the producer state.
-pub(super) fn aborted_by<I: Io>(
-    fs: &mut BlockingFs<'_, I>,
-    cursor: &mut FileCursor,
-    pos: u64,
-    header: &BatchHeader,
-    producers: &Replay,
-) -> Result<Option<AbortedTxn>, Errno> {
-    let marker = marker_at(fs, cursor, pos, header)?;
-    Ok(marker.and_then(|marker| producers.state.aborted_by(marker, header.last_offset())))
 }
 
 /// Reads the entries of a segment's index, or returns `None` if it is invalid. A partial last entry

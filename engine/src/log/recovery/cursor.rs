@@ -3,7 +3,10 @@
 use std::ops::Range;
 
 use super::Fault;
+use super::MARKER_BYTES_MAX;
+use crate::format::batch::RECORDS;
 use crate::format::batch::{BatchError, BatchHeader, HEADER_LEN, counts_possible};
+use crate::format::marker::Marker;
 use crate::format::stored::{self, Checksum};
 use crate::io::blocking::BlockingFs;
 use crate::io::buffers::DIRECT_BLOCK;
@@ -204,5 +207,20 @@ impl FileCursor {
         }
         self.newest_magic = self.newest_magic.max(header.magic);
         Ok(Ok(header))
+    }
+
+    /// Decodes the batch at `pos`, if it is a marker.
+    pub fn marker<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        pos: u64,
+        header: &BatchHeader,
+    ) -> Result<Option<Marker>, Errno> {
+        let len = header.total_len();
+        if !header.is_control() || len > MARKER_BYTES_MAX {
+            return Ok(None);
+        }
+        let payload = self.bytes(fs, pos, len)?.get(RECORDS..len).unwrap_or_default();
+        Ok(Marker::decode(header, payload).map(|(marker, _)| marker))
     }
 }

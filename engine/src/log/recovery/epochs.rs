@@ -181,14 +181,18 @@ fn visit_headers<'s, I: Io>(
         let path = path_of(dir, segment.base, FileKind::Log);
         let continues = with_file(fs, &path, |fs, file| {
             let (mut cursor, mut pos) = (FileCursor::for_headers(file, segment.end.pos), 0);
-            // At the end of the file, or at damage, continue with the next segment.
-            while let Ok(header) = cursor.header(fs, pos)? {
+            let mut damage = segment.damage.iter().peekable();
+            loop {
+                while let Some(known) = damage.next_if(|known| known.pos <= pos) {
+                    pos = pos.max(known.end_pos);
+                }
+                // At the end of the file, or at unlisted damage, continue with the next segment.
+                let Ok(header) = cursor.header(fs, pos)? else { return Ok(true) };
                 if !visit(&header) {
                     return Ok(false);
                 }
                 pos += header.total_len() as u64;
             }
-            Ok(true)
         });
         if !continues.map_err(OpenError::io("reading", &path))? {
             break;

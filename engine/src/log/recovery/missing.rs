@@ -83,7 +83,7 @@ pub(super) struct SegmentEnd {
 /// Returns the offset up to which records are missing behind a segment's batches, if any are.
 ///
 /// Compaction leaves such a gap too, but then no index entry names it. An index has no checksum, so
-/// both fields of the entry must lie behind the batches.
+/// both fields of the entry must lie behind the batches. Kafka preallocates it with zeros.
 pub(super) fn tail<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dir: &Path,
@@ -108,9 +108,9 @@ pub(super) fn tail<I: Io>(
             .unwrap_or_default()
     });
     let is_named = index::offset_entries(&offsets)
-        .any(|it| is_lost(it.relative_offset) && u64::from(it.pos) >= log.len)
+        .any(|it| is_lost(it.relative_offset) && u64::from(it.pos) >= log.len.max(1))
         || index::time_entries(&times)
-            .any(|it| is_lost(it.relative_offset) && it.timestamp > max_timestamp);
+            .any(|it| is_lost(it.relative_offset) && it.timestamp > max_timestamp.max(0));
     is_named.then_some(next_base)
 }
 

@@ -48,7 +48,9 @@ impl OpenReport {
             );
         }
         if self.aside_full {
-            tracing::error!( %dir, "read-only: recovery's side files have reached --cut-bytes-max; inspect them with \
+            tracing::error!(
+                %dir,
+                "read-only: recovery's side files have reached --cut-bytes-max; inspect them with \
                  `ringlog cuts` and remove some; appends then resume automatically"
             );
         }

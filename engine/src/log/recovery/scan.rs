@@ -3,7 +3,6 @@
 
 use std::path::PathBuf;
 
-use super::aborted::aborted_by;
 use super::cursor::FileCursor;
 use super::epochs::SeenEpochs;
 use super::order::{IndexHints, OffsetBounds};
@@ -84,7 +83,9 @@ pub(super) fn scan<I: Io>(
         match input.order.verify(fs, cursor, pos, end, false).map_err(failed)? {
             Ok(header) => {
                 producers.bridge(fs, &input.dir, end)?;
-                let aborted = aborted_by(fs, cursor, pos, &header, producers).map_err(failed)?;
+                let marker = cursor.marker(fs, pos, &header).map_err(failed)?;
+                let aborted =
+                    marker.and_then(|it| producers.state.aborted_by(it, header.last_offset()));
                 scanned.aborted.extend(aborted);
                 producers.take(fs, cursor, pos, &header).map_err(failed)?;
                 epochs.note(&header);

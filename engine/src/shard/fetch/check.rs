@@ -9,9 +9,9 @@ use std::rc::Rc;
 use std::task::{Poll, ready};
 
 use super::Fetches;
-use super::part::Source;
+use super::part::{PartCheck, Source};
 use super::request::Fetch;
-use crate::format::batch_check::BatchCheck;
+
 use crate::io::buffers::{SharedSlice, blocks_around};
 use crate::io::{Completion, Io, Op};
 use crate::log::{CheckNeed, FileRange};
@@ -23,15 +23,6 @@ use crate::shard::work::cost;
 
 /// The bytes of one step. They fit the CPU's cache, and a connection's light turn.
 const STEP_BYTES: u64 = 120 << 10;
-
-/// The progress of the check of one part.
-#[derive(Debug, Default)]
-pub(super) struct PartCheck {
-    /// The batches before this position have passed.
-    passed: u64,
-    running: Option<Box<BatchCheck>>,
-    is_reading: bool,
-}
 
 pub(super) enum CheckFailure {
     /// A batch is invalid, which the log or the chunk cache knows now. Or the log has changed.

@@ -1,10 +1,20 @@
-//! One part of a fetch, which is one partition: the result of its lookup.
+//! One part of a fetch, which is one partition: the result of its lookup, and its check.
 
+use crate::format::batch_check::BatchCheck;
 use crate::io::buffers::SharedSlice;
 use crate::log::FileRange;
 use crate::request_error::RequestError;
 use crate::shard::partitions::watchers::LogOffsets;
 use crate::types::Handle;
+
+/// The progress of the check of one part.
+#[derive(Debug, Default)]
+pub(super) struct PartCheck {
+    /// The batches before this position have passed.
+    pub passed: u64,
+    pub running: Option<Box<BatchCheck>>,
+    pub is_reading: bool,
+}
 
 /// The result of a part's lookup. `limited` means that the log has more records than the request's
 /// limits allow.

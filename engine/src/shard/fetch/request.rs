@@ -29,9 +29,8 @@ use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 use std::task::Poll;
 
-use super::check::PartCheck;
 use super::envelope::Envelope;
-use super::part::{Observation, PartResult, Source};
+use super::part::{Observation, PartCheck, PartResult, Source};
 use super::remote::by_offset::RemoteLookup;
 use crate::io::buffers::{Pool, SharedSlice, Window};
 use crate::io::send_path::SendPath;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::journals::ReplayInto;
 use super::members::{HandMove, Member, Members};
-use super::{DirMove, PartitionSource, Relocation};
+use super::{Applied, DirMove, PartitionSource, Relocation, text};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::Suspect;
 use crate::format::identity::render_uuid;
@@ -27,12 +27,6 @@ use crate::types::Micros;
 /// The epoch of a lost partition whose last one is not stored. No log is likely to have reached it.
 const EPOCH_IF_UNKNOWN: i32 = 1000;
 const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
-
-pub(super) type Applied<T = ()> = Result<T, String>;
-
-pub(super) fn text(error: impl ToString) -> String {
-    error.to_string()
-}
 
 impl Relocation {
     /// Unless `accepts_loss`, it commits nothing if a record turns out to be unreadable. `progress`
@@ -139,8 +133,8 @@ impl Relocation {
         Ok(())
     }
 
-    /// Makes the partition's arrival, and notes its checkpoint rows. Returns the files of which parts
-    /// are unreadable.
+    /// Makes the partition's arrival, and notes its checkpoint rows. Returns the files of which
+    /// parts are unreadable.
     fn stage<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 
-use super::apply::{Applied, text};
+use super::{Applied, text};
 use super::{DirMove, PartitionSource, Relocation};
 use crate::format::journal::PartitionKey;
 use crate::format::name::dir_name;
@@ -148,7 +148,8 @@ impl Relocation {
             // Consumers may have seen records that are lost, so every log gets a new leader epoch.
             self.members.file.topics.iter_mut().for_each(|topic| topic.shows_durable = false);
         }
-        // Only the commit stores that, so a damaged journal stays. But no start may give its entries to a partition that begins again.
+        // Only the commit stores that, so a damaged journal stays. But no start may give its
+        // entries to a partition that begins again.
         let is_needed = replayed.has_damage() && (is_leaving || !self.has_loss());
         if into == ReplayInto::Sources && !is_needed {
             replayed.remove_files(fs, &path).map_err(text)?;

@@ -276,7 +276,8 @@ impl Member {
     }
 
     pub fn id(&self) -> Option<Uuid> {
-        self.meta.as_ref()?.directory_id
+        let registered = self.loaded.as_ref().map(LoadedDir::id);
+        registered.or_else(|| self.meta.as_ref()?.directory_id)
     }
 
     fn is(&self, dir: &Directory) -> bool {

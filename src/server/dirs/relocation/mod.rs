@@ -2,8 +2,8 @@
 //! directories.
 //!
 //! `members` reads the directories, this file plans, `journals` replays what a crash has left, and
-//! `apply` copies and commits. One write of
-//! the topic file commits all; `dirs::arrivals` tells what a crash leaves.
+//! `apply` copies and commits. One write of the topic file commits all; `dirs::arrivals` tells what
+//! a crash leaves.
 
 mod apply;
 mod journals;
@@ -22,6 +22,12 @@ use crate::io::blocking::BlockingFs;
 use crate::policy::place::with_space;
 use crate::server::topic_file::{absolute, topic_id};
 use members::{HandMove, Member, Members};
+
+type Applied<T = ()> = Result<T, String>;
+
+fn text(error: impl ToString) -> String {
+    error.to_string()
+}
 
 /// The place from which a partition comes.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -139,7 +139,11 @@ fn transaction_losses(losses: &TransactionLosses) -> Vec<String> {
             .push("one that began in the lost offsets lacks its first records here, or all".into());
     }
     if !losses.given_up.is_empty() {
-        lines.push(format!("these may have lost its marker too, and no file has the outcome: {}. That transaction is aborted, which hides its earlier records even if it was committed", producers(&losses.given_up)));
+        lines.push(format!(
+            "these may have lost its marker too, and no file has the outcome: {}. That \
+             transaction is aborted, which hides its earlier records even if it was committed",
+            producers(&losses.given_up)
+        ));
     }
     let commits = losses.markers.values().filter(|marker| marker.commit).count();
     let aborts = losses

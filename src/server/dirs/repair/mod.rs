@@ -1,7 +1,7 @@
 //! `ringlog repair`: repairs the known damage in a data directory whose lock the caller holds.
 //!
-//! A survey replays the journal as a start would, and then only reads. `losses` says what would be lost, and the engine's `log::repair` rewrites
-//! the segments.
+//! A survey replays the journal as a start would, and then only reads. `losses` says what would be
+//! lost, and the engine's `log::repair` rewrites the segments.
 
 mod losses;
 

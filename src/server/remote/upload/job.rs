@@ -219,7 +219,8 @@ impl UploadJob<'_> {
             if is_undecided || segment.damage.iter().any(Damage::is_cut_short) {
                 let (dir, base) = (id.dir.display(), segment.base);
                 let message = format!(
-                    "{dir}: segment {base} awaits a repair: stop the server, and copy the damaged file back or run `ringlog repair {dir}`"
+                    "{dir}: segment {base} awaits a repair: stop the server, and copy the damaged \
+                     file back or run `ringlog repair {dir}`"
                 );
                 return Err(StoreError { kind: StoreErrorKind::Local, message });
             }

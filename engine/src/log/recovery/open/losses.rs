@@ -22,14 +22,14 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<(), OpenError> {
         let rows = self.damage.as_deref().unwrap_or_default();
         let mut traces = missing::traces(self.fs, self.dir, listing, rows)?;
-        let start = self.params.log_start.unwrap_or_default().max(self.remote.end());
-        traces.retain(|base| *base >= start);
+        let log_start = self.params.log_start.unwrap_or_default();
+        let (start, first) =
+            (log_start.max(self.remote.end()), listing.logs.first().map(|it| it.base));
+        // Eviction takes only the oldest segments.
+        traces.retain(|base| *base >= first.map_or(start, |first| first.clamp(log_start, start)));
         // After a crash, traces before the first segment may be left by retention. Otherwise the
         // log starts later, unless the bucket has older records.
-        let front = (self.params.clean
-            && self.remote.end() == start
-            && start > self.params.log_start.unwrap_or_default())
-        .then_some(start);
+        let front = (self.params.clean && start > log_start).then_some(start);
         missing::add_empty_files(self.fs, self.dir, listing, rows, &traces, front)?;
         let is_indexed = |base: &&Offset| listing.orphans.iter().any(|(other, _)| other == *base);
         if let Some(first) = listing.logs.first().filter(|_| self.params.clean) {
@@ -83,7 +83,8 @@ impl<I: Io> Recovery<'_, '_, I> {
             let rows = self.damage_of(log);
             let is_unchanged = rows.iter().all(|row| damage::is_found(row, &found));
             if !is_unchanged || !found.iter().any(|damage| damage.next == until) {
-                tracing::info!(dir = %self.dir.display(), from = %log.base, "deriving the producer state again");
+                let dir = self.dir.display();
+                tracing::info!(%dir, from = %log.base, "deriving the producer state again");
                 self.guessed_from = Some(log.base.get());
                 self.producers.discard_from(self.fs, self.dir, guess.until)?;
                 return Ok(Some(at));
@@ -164,7 +165,8 @@ impl<I: Io> Recovery<'_, '_, I> {
         for segment in &self.segments {
             let rows = damage::rows_of(self.damage.as_deref().unwrap_or_default(), segment.base);
             for row in rows.iter().filter(|row| !damage::is_found(row, &segment.damage)) {
-                tracing::info!(dir = %self.dir.display(), base = row.base, pos = row.pos, "damage is repaired");
+                let dir = self.dir.display();
+                tracing::info!(%dir, base = row.base, pos = row.pos, "damage is repaired");
                 bases.extend((row.reason != CutReason::Unreadable).then_some(segment.base));
             }
         }
