@@ -31,6 +31,8 @@ pub enum FindingKind {
     LogEnd,
     /// The topic file or a checkpoint names a partition whose directory is missing.
     MissingPartition,
+    /// Offsets are in no segment, and neither retention nor compaction explains that.
+    MissingSegment,
     /// An index has no `.log`.
     Orphan,
     /// An interrupted compaction left this file.
@@ -64,6 +66,7 @@ impl FindingKind {
             Self::OwnFile => "the server's own file",
             Self::LogEnd => "log end",
             Self::MissingPartition => "missing partition",
+            Self::MissingSegment => "missing segment",
             Self::Orphan => "orphan",
             Self::Unfinished => "unfinished compaction",
             Self::Foreign => "foreign file",
@@ -115,6 +118,7 @@ impl FindingKind {
                 "records that were flushed or shown to readers are missing from the log"
             }
             Self::MissingPartition => "it stays offline, unless another data directory has it",
+            Self::MissingSegment => "consumers miss its records",
             Self::Orphan => "none: the next start removes it",
             Self::Unfinished => "records may be in two files until the next start",
             Self::Foreign => "none on the log; a broker may refuse a directory with foreign files",
@@ -158,6 +162,7 @@ impl FindingKind {
             Self::MissingPartition => format!(
                 "put its directory back; if it is lost, give it up with `ringlog dirs remove {dir}`"
             ),
+            Self::MissingSegment => "stop the server, and copy its files back".to_owned(),
             Self::Epochs | Self::Orphan => {
                 "none: the server repairs this when it starts after an unclean stop".to_owned()
             }

@@ -75,3 +75,56 @@ fn a_partition_that_is_a_symbolic_link_is_served() {
     let (code, out, _) = verify(&server);
     assert!(code == 0 && out.contains("records: 3"), "{out}");
 }
+
+#[test]
+fn verify_finds_the_oldest_segment_missing_and_one_that_has_left_no_file() {
+    for (base, extensions) in [(0, &["log"][..]), (1, &["log", "index", "timeindex", "snapshot"])] {
+        let mut server = with_records(&[]);
+        server.stop();
+        for extension in extensions {
+            fs::remove_file(server.path(&format!("data/t-0/{base:020}.{extension}"))).unwrap();
+        }
+        let (code, out, _) = verify(&server);
+        assert!(code == 1 && out.contains(&format!("{base:020}.log: missing segment")), "{out}");
+    }
+}
+
+#[test]
+fn a_start_beside_a_linked_drive_that_is_not_mounted_brings_no_deleted_record_back() {
+    let mut server = with_records(&[]);
+    server.ok(&["topic", "delete-records", "t", "--partition", "0", "--before", "1"]);
+    server.stop();
+    let [link, drive, mount] = ["data/t-0", "drive", "mount"].map(|name| server.path(name));
+    fs::rename(&link, &drive).unwrap();
+    fs::create_dir(&mount).unwrap();
+    std::os::unix::fs::symlink(&mount, &link).unwrap();
+    server.restart();
+    server.stop();
+    fs::rename(&drive, &mount).unwrap();
+    server.restart();
+    assert_eq!(server.consumed("t"), b"two\n");
+}
+
+#[test]
+fn a_linked_partition_whose_drive_is_lost_can_be_given_up() {
+    let mut server = with_records(&[]);
+    server.stop();
+    fs::remove_dir_all(server.path("data/t-0")).unwrap();
+    std::os::unix::fs::symlink(server.path("gone"), server.path("data/t-0")).unwrap();
+    let data = server.path("data").to_str().unwrap().to_owned();
+    let (code, _, error) = run(&["dirs", "remove", &data, "--data-dir", &data, "--accept-loss"]);
+    assert_eq!(code, 0, "{error}");
+    server.restart();
+    assert_eq!(server.fed(&["produce", "t"], b"new\n").0, 0);
+}
+
+#[test]
+fn a_partition_that_was_rescued_into_a_new_directory_is_not_given_up() {
+    let mut server = with_records(&[]);
+    server.stop();
+    fs::create_dir(server.path("new")).unwrap();
+    fs::rename(server.path("data/t-0"), server.path("new/t-0")).unwrap();
+    let [old, new] = ["data", "new"].map(|name| server.path(name).to_str().unwrap().to_owned());
+    let (code, _, error) = run(&["dirs", "remove", &old, "--data-dir", &new, "--accept-loss"]);
+    assert!(code == 1 && error.contains("start the server with it once"), "{error}");
+}

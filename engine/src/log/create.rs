@@ -107,7 +107,11 @@ pub fn is_incomplete_dir<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Resul
 /// Fails unless `dir` holds only files that an interrupted [`create`] leaves.
 fn must_be_empty<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<(), CreateError> {
     let files = FILES.map(|kind| file_name(0, kind));
-    let entries = fs.list(dir).map_err(io("listing", dir))?;
+    let entries = match fs.list(dir) {
+        // It is a link to a drive that is not mounted.
+        Err(Errno::ENOENT) => return Err(CreateError::Exists { path: dir.to_path_buf() }),
+        entries => entries.map_err(io("listing", dir))?,
+    };
     for entry in entries.into_iter().filter(|entry| !is_of_system(&entry.name)) {
         let path = dir.join(&entry.name);
         let ours = entry.name.starts_with(epochs::FILE_NAME)

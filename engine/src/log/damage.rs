@@ -39,7 +39,12 @@ impl Damage {
         let counts = header.map(|it| [it.next_offset() - it.base_offset, it.records_count.into()]);
         let is_one_batch = offsets == 1 || counts.is_some_and(|counts| counts.contains(&offsets));
         let has_other_size = self.end_pos - self.pos != MARKER_LEN as u64 && !self.is_cut_short();
-        offsets > 0 && !(is_one_batch && has_other_size)
+        // A marker would need damage in two fields to look like this.
+        let is_record = |it: &BatchHeader| {
+            let is_like_marker = it.is_transactional() && it.base_sequence == -1;
+            offsets == 1 && it.records_count == 1 && !it.is_control() && !is_like_marker
+        };
+        offsets > 0 && !(is_one_batch && has_other_size) && !header.is_some_and(is_record)
     }
 
     pub(super) fn overlaps(&self, bytes: &Range<u64>) -> bool {

@@ -392,15 +392,15 @@ fn advice(what: &str, path: &Path, errno: Errno) -> String {
 
 /// Returns true if a symbolic link stands for a partition's directory, as a Kafka broker allows.
 fn is_linked_partition<I: Io>(fs: &mut BlockingFs<'_, I>, path: &Path, name: &str) -> bool {
-    let warn = |errno: &Errno| {
+    if PartitionDir::parse(name).is_err() {
+        return false;
+    }
+    let has_files = fs.list(path).is_ok_and(|all| all.iter().any(|it| !is_of_system(&it.name)));
+    if !has_files {
         let path = path.display();
-        tracing::warn!(
-            "{path} is not served: its symbolic link leads nowhere ({errno}). Mount that drive, \
-             and restart"
-        );
-    };
-    PartitionDir::parse(name).is_ok()
-        && fs.stat(path).inspect_err(warn).is_ok_and(|stat| stat.is_dir)
+        tracing::warn!("{path} is a link that leads to no files: mount its drive, and restart");
+    }
+    has_files
 }
 
 /// Returns true if `dir` holds a partition's files, and false also if it cannot be listed.

@@ -296,13 +296,14 @@ impl LoadedDir {
         topic: Option<&str>,
     ) -> DirResult {
         if let Some(topic) = topic {
-            // An earlier topic of this name may have left its partition here.
-            let position = self.position(topic, index);
+            // An earlier topic may have left its partition here, or a lost drive its link.
+            let (position, old) = (self.position(topic, index), self.log_dir(topic, index));
+            let name = marked_dir_name(topic, index as i32, random_id().as_u128(), DirState::Stray);
+            match fs.rename(&old, &self.path().join(name)) {
+                Err(Errno::ENOENT) => {}
+                renamed => renamed.map_err(io("renaming", &old))?,
+            }
             if let Ok(at) = position {
-                let old = self.log_dir(topic, index);
-                let name =
-                    marked_dir_name(topic, index as i32, random_id().as_u128(), DirState::Stray);
-                fs.rename(&old, &self.path().join(name)).map_err(io("renaming", &old))?;
                 self.partitions.remove(at);
             }
             fs.rename(&path, &self.log_dir(topic, index)).map_err(io("renaming", &path))?;

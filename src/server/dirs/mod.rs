@@ -88,7 +88,7 @@ pub struct DataDirs {
     /// The partitions that were moved since the last run, each with its old directory's number.
     moves: HashMap<(String, u32), u16>,
     /// Those whose old directory is not online, each with the reason why it is not served.
-    stranded: Unservable,
+    stranded: HashMap<(String, u32), (usize, String)>,
     /// The latest error that took a directory offline after it was opened.
     last_failure: Option<String>,
 }
@@ -173,7 +173,7 @@ impl DataDirs {
 
     /// Explains why a partition is in no directory, and what to do.
     pub fn why_missing(&self, file: &TopicFile, topic: &StoredTopic, index: u32) -> String {
-        if let Some(why) = self.stranded.get(&(topic.name.clone(), index)) {
+        if let Some((_, why)) = self.stranded.get(&(topic.name.clone(), index)) {
             return why.clone();
         }
         let Some(known) = file.place_of(topic, index) else {
@@ -276,6 +276,10 @@ impl DataDirs {
             }
         }
         let names: HashSet<&str> = topics.iter().copied().collect();
+        for ((topic, index), (at, _)) in self.stranded.extract_if(|key, _| names.contains(&*key.0))
+        {
+            by_dir[at].extend(names.get(&*topic).map(|topic| (*topic, index)));
+        }
         let (mut gone, mut failed) = (Vec::new(), Vec::new());
         for (at, (dir, partitions)) in self.dirs.iter_mut().zip(by_dir).enumerate() {
             dir.partition_count -= partitions.len();

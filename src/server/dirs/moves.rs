@@ -35,8 +35,8 @@ impl DataDirs {
                     path.display()
                 );
                 self.placement.entry(topic.clone()).or_default().remove(&index);
-                self.dirs[to].partition_count -= 1;
-                self.stranded.insert((topic, index), why);
+
+                self.stranded.insert((topic, index), (to, why));
                 continue;
             }
             if file.deleted.iter().any(|deleted| deleted.name == topic) {

@@ -76,7 +76,9 @@ pub(super) fn read_from<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Option
     let Some(file) = read(fs, &[dir]).ok().flatten() else {
         return Some(newest_copy(fs, &[dir])?.1);
     };
-    let dirs = Vec::from_iter([dir].into_iter().chain(file.directories.iter().map(|it| &*it.path)));
+    // A backup lists the directories of the live server.
+    let others = file.directories.iter().filter(|_| file.directory_at(dir).is_some());
+    let dirs = Vec::from_iter([dir].into_iter().chain(others.map(|it| &*it.path)));
     read(fs, &dirs).ok().flatten()
 }
 

@@ -162,7 +162,7 @@ fn data_dir(dir: &Path, reporter: &mut dyn Reporter) -> io::Result<()> {
         if is_of_system(&name) {
             continue;
         }
-        if path.is_dir() {
+        if path.is_dir() || path.is_symlink() && PartitionDir::parse(&name).is_ok() {
             let is_known = name == KNOWN_DIR || name == crate::format::journal::DIR_NAME;
             if !is_known && let Err(error) = PartitionDir::parse(&name) {
                 reporter.finding(Finding::new(FindingKind::Foreign, path, error));

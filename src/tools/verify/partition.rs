@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::num::NonZeroU64;
+use std::ops::Range;
 use std::path::Path;
 
 use super::epochs::Epochs;
@@ -33,16 +34,19 @@ pub(super) fn check(
     let bases: Vec<i64> = listing.segments.keys().copied().collect();
     let mut epochs = Epochs::read(&listing, &state, reporter);
     let mut expected = bases.first().copied().unwrap_or(0);
-    let mut open = HashSet::new();
+    let (mut open, mut gaps, mut is_dense) = (HashSet::new(), Vec::new(), true);
     let listed = read_small(&dir.join(damage::FILE_NAME)).ok().flatten().unwrap_or_default();
     let rows = damage::parse(&listed).unwrap_or_default().into_iter();
     let last_rows: HashMap<_, _> = rows.map(|row| (row.base, row)).collect();
     for (i, base) in bases.iter().enumerate() {
         let Some(files) = listing.segments.get(base) else { continue };
         if files.log_bytes.is_none() {
-            orphans(&listing, *base, reporter);
+            orphans(&listing, &state, *base, reporter);
+            is_dense = false;
             continue;
         }
+        gaps.extend((expected < *base).then_some(expected..*base));
+        let records_before = totals.records;
         totals.segments += 1;
         let context = SegmentContext {
             files,
@@ -60,6 +64,17 @@ pub(super) fn check(
                 reporter.finding(Finding::new(FindingKind::Unreadable, path, error));
             }
         }
+        is_dense &=
+            u64::try_from(expected.saturating_sub(*base)) == Ok(totals.records - records_before);
+    }
+    // Compaction leaves a checkpoint, and nearly always gaps inside its segments too.
+    if is_dense && state.compacted_to.is_none() {
+        let is_kept = |gap: &&Range<i64>| {
+            state.log_start < Some(gap.end) && state.recovery_point >= Some(gap.end)
+        };
+        gaps.iter()
+            .filter(is_kept)
+            .for_each(|gap| missing_segment(&listing, gap.clone(), reporter));
     }
     epochs.finish(reporter);
     snapshots(&listing, expected, reporter);
@@ -131,9 +146,15 @@ fn metadata(dir: &Path, reporter: &mut dyn Reporter) {
     parses(&path, FindingKind::Metadata, reporter, parse_partition_metadata);
 }
 
-/// Reports indexes without a `.log`. If they have entries and lie between other segments, a segment
-/// was lost. Otherwise a deletion was interrupted.
-fn orphans(listing: &Listing, base: i64, reporter: &mut dyn Reporter) {
+fn missing_segment(listing: &Listing, offsets: Range<i64>, reporter: &mut dyn Reporter) {
+    let path = listing.path(offsets.start, FileKind::Log);
+    let finding = Finding::new(FindingKind::MissingSegment, path, "no file has these offsets");
+    reporter.finding(finding.offsets(offsets.start, Some(offsets.end)));
+}
+
+/// Reports indexes without a `.log`. If they have entries, a segment was lost, unless a crash may
+/// have interrupted its deletion.
+fn orphans(listing: &Listing, state: &CheckpointedState, base: i64, reporter: &mut dyn Reporter) {
     let Some(files) = listing.segments.get(&base) else { return };
     let with_log = |(base, files): (&i64, &SegmentFiles)| files.log_bytes.map(|_| *base);
     let before = listing.segments.range(..base).find_map(with_log);
@@ -150,6 +171,11 @@ fn orphans(listing: &Listing, base: i64, reporter: &mut dyn Reporter) {
     }
     let deleted = listing.dir.join(deleted_name(base, FileKind::Log));
     let is_being_deleted = listing.deleted.iter().any(|(path, _)| *path == deleted);
+    let is_kept =
+        state.clean == Some(true) && state.log_start <= Some(base) && listing.remote.is_none();
+    if let Some(next) = next.filter(|_| has_entries && is_kept && !is_being_deleted) {
+        return missing_segment(listing, base..next, reporter);
+    }
     for kind in files.others.keys() {
         let path = listing.path(base, *kind);
         if is_being_deleted {

@@ -125,15 +125,15 @@ pub(super) fn check(
         check.reporter.progress(bytes);
     }
     epochs.end_segment(&path, check.reporter);
-    if check.check_tail(indexes.as_ref(), walk.pos()) {
-        indexes = None;
-    }
+    let is_cut_short = check.check_tail(indexes.as_ref(), walk.pos());
+    indexes = indexes.filter(|_| !is_cut_short);
+    let reported_end = context.next_base.filter(|_| is_cut_short || check.pending.is_some());
     check.finish();
     check.report_unreadable(u64::MAX);
     indexes
         .into_iter()
         .try_for_each(|it| it.close(walk.pos(), context.is_closed, check.reporter))?;
-    Ok(check.expected)
+    Ok(reported_end.map_or(check.expected, |end| end.max(check.expected)))
 }
 
 /// Returns `None` if one of the segment's indexes is unreadable, which is a finding of that file.

@@ -97,6 +97,18 @@ fn no_deleted_or_shortened_segment_passes_for_a_gap_and_a_copy_restores_the_log(
     }
 }
 
+#[test]
+fn a_segment_that_is_deleted_with_all_its_files_shows_no_aborted_record() {
+    let (site, before) = Site::filled(false, Ending::Stop);
+    let (path, intact) = site.segments(PARTITION).into_iter().nth_back(1).unwrap();
+    let (mut io, pool) = (site.world.engine(), Pool::new(1 << 20));
+    let mut fs = BlockingFs::new(&mut io, pool);
+    for extension in ["log", "index", "timeindex", "txnindex", "snapshot"] {
+        fs.unlink(&path.with_extension(extension)).unwrap();
+    }
+    undo(&site, &before, (&path, &intact), 0..intact.len(), 1);
+}
+
 /// The `case` says whether a server runs first, and chooses the remedy.
 fn undo(
     site: &Site,

@@ -123,3 +123,12 @@ fn a_partition_that_was_moved_out_of_an_absent_directory_serves_no_deleted_recor
     world.kill();
     assert!(has_offsets_7(&opened_with(&world, &AB)), "the advice works");
 }
+
+#[test]
+fn a_partition_that_awaits_its_old_directory_goes_with_its_topic() {
+    let world = checkpointed();
+    mv(&world, "/b/t-1", "/a/t-1");
+    let mut server = Server::start(&world, &["/a"]).unwrap();
+    server.delete("t").unwrap();
+    assert!(!world.list("/a").contains(&"t-1".to_owned()));
+}

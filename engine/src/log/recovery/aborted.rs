@@ -70,6 +70,18 @@ impl AbortedCheck {
         Ok(check)
     }
 
+    /// The base offsets of the segments that had records when their checksums were saved.
+    pub fn bases(&self) -> impl Iterator<Item = Offset> {
+        self.checksums
+            .iter()
+            .filter(|row| row.log_bytes > 0)
+            .filter_map(|row| Offset::new(row.base))
+    }
+
+    pub fn was_longer(&self, log: &LogFiles) -> bool {
+        self.saved(log.base).is_some_and(|row| row.log_bytes > log.len)
+    }
+
     pub fn checksums_crc(&self) -> Option<u32> {
         self.checksums_crc
     }

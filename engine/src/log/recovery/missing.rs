@@ -78,6 +78,8 @@ pub(super) struct SegmentEnd {
     pub end: Offset,
     pub max_timestamp: WallMs,
     pub next_base: Offset,
+    /// The checksum of its `.txnindex` was saved for a longer file.
+    pub was_longer: bool,
 }
 
 /// Returns the offset up to which records are missing behind a segment's batches, if any are.
@@ -89,7 +91,7 @@ pub(super) fn tail<I: Io>(
     dir: &Path,
     log: &LogFiles,
     rows: &[DamageRow],
-    SegmentEnd { end, max_timestamp, next_base }: SegmentEnd,
+    SegmentEnd { end, max_timestamp, next_base, was_longer }: SegmentEnd,
 ) -> Option<Offset> {
     if end >= next_base {
         return None;
@@ -111,7 +113,7 @@ pub(super) fn tail<I: Io>(
         .any(|it| is_lost(it.relative_offset) && u64::from(it.pos) >= log.len.max(1))
         || index::time_entries(&times)
             .any(|it| is_lost(it.relative_offset) && it.timestamp > max_timestamp.max(0));
-    is_named.then_some(next_base)
+    (is_named || was_longer).then_some(next_base)
 }
 
 /// Finds a segment's end offset by walking the headers from its last index entry, around damage.

@@ -19,6 +19,7 @@
 //! | `cut.rs`         | moves invalid bytes to side files                           |
 //! | `damage.rs`      | persists damaged ranges across restarts                     |
 //! | `inspect.rs`     | delimits the damage in a part of a segment                  |
+//! | `correction.rs`  | restores the batches whose damage leaves no doubt           |
 //! | `repair/`        | rewrites the damaged segments of a stopped log              |
 //! | `missing.rs`     | detects records whose `.log` is missing or shortened        |
 //! | `epochs.rs`      | restores the leader epochs, and starts a new one if needed  |
@@ -30,6 +31,7 @@
 //! | `report.rs`      | logs the findings                                           |
 
 mod aborted;
+mod correction;
 mod cursor;
 mod cut;
 mod damage;

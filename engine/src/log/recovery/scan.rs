@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use super::correction::is_flipped_marker;
 use super::cursor::FileCursor;
 use super::epochs::SeenEpochs;
 use super::order::{IndexHints, OffsetBounds};
@@ -11,6 +12,7 @@ use super::snapshots::Replay;
 use super::{Fault, OpenError, OpenParams, path_of};
 use crate::format::batch::{BatchHeader, HEADER_LEN};
 use crate::format::damage::DamageRow;
+use crate::format::marker::MARKER_LEN;
 use crate::format::name::FileKind;
 use crate::format::txn_index::AbortedTxn;
 use crate::io::blocking::BlockingFs;
@@ -150,6 +152,14 @@ impl ScanResult {
         }
         // A sealed segment was flushed as a whole, so its invalid bytes are damage, too.
         let was_flushed = holds_flushed || input.order.is_sealed();
+        // Without its marker, a transaction would get the outcome of its producer's next one.
+        if !was_flushed
+            && let Some(bytes) = cursor.bytes(fs, pos, MARKER_LEN)?.get(..MARKER_LEN)
+            && is_flipped_marker(bytes, next)
+        {
+            self.skip(pos + MARKER_LEN as u64, next.next(), fault);
+            return Ok(true);
+        }
         let window = unflushed_max.filter(|max| used - pos > *max);
         if !was_flushed && window.is_none() {
             self.torn = Some(fault);

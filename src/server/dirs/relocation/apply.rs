@@ -117,15 +117,8 @@ impl Relocation {
             if one.loaded.is_none() {
                 let id = loaded_dir::ensure_meta(fs, &one.path, None, &cluster_id, node_id)
                     .map_err(text)?;
-                // Without partitions, nothing needs a recovery.
-                if DataDir::new(&one.path)
-                    .scan(fs)
-                    .map_err(text)?
-                    .iter()
-                    .all(|it| it.state != DirState::Current)
-                {
-                    DataDir::new(&one.path).write_clean_marker(fs).map_err(text)?;
-                }
+                // It has no partitions, so nothing needs a recovery.
+                DataDir::new(&one.path).write_clean_marker(fs).map_err(text)?;
                 one.loaded = Some(LoadedDir::read(fs, &one.path, id).map_err(text)?);
             }
             one.loaded.iter().for_each(|dir| _ = file.number_of(&render_uuid(dir.id()), &one.path));

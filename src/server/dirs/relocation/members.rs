@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
 use crate::format::identity::{MetaProperties, render_uuid};
+use crate::format::name::DirState;
 use crate::io::Io;
 use crate::io::blocking::BlockingFs;
 use crate::io::process::lock::{DirLock, LockError};
@@ -267,7 +268,16 @@ impl Member {
         }
         let _read_reports_errors = copies::refresh(fs, &[path], META);
         self.meta = DataDir::new(path).read_meta(fs).map_err(|error| error.to_string())?;
-        let Some(meta) = &self.meta else { return Ok(()) };
+        let Some(meta) = &self.meta else {
+            let found = DataDir::new(path).scan(fs).unwrap_or_default();
+            return match found.iter().find(|it| it.state == DirState::Current) {
+                Some(one) if !self.is_leaving => Err(format!(
+                    "{} is in a directory without {META}: start the server with it once",
+                    one.path.display()
+                )),
+                _ => Ok(()),
+            };
+        };
         let id = meta.directory_id.ok_or_else(|| {
             format!("{} has no directory.id: start the server on it once", path.display())
         })?;

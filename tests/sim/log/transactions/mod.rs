@@ -429,3 +429,39 @@ fn a_transaction_whose_marker_was_deleted_does_not_hang_after_a_crash() {
     driver.rest().unwrap();
     assert_eq!((driver.log.last_stable(), committed_offsets(&mut driver)), (offset(6), vec![3]));
 }
+
+/// No recovery point covers the marker, so other invalid bytes there would be a torn tail.
+#[test]
+fn a_flipped_bit_in_the_last_marker_before_a_crash_leaves_its_transaction_undecided() {
+    for byte in [7, 11, 16, 20, 22, 50, 69] {
+        let (world, mut driver) = fresh(config("group"));
+        begin(&mut driver, 7, 0);
+        end(&mut driver, 7, 0, false);
+        driver.rest().unwrap();
+        world.kill();
+        let (path, pos) = (log_dir().join(format!("{:020}.log", 0)), record(7, 0, 0).len() + byte);
+        assert!(world.flip(&path, pos as u64, 2));
+        let mut driver = Driver::start(&world, config("group")).unwrap();
+        begin(&mut driver, 7, 1);
+        end(&mut driver, 7, 1, true);
+        driver.rest().unwrap();
+        assert_eq!((driver.log.last_stable(), driver.log.damage().0), (offset(0), 1), "{byte}");
+    }
+}
+
+#[test]
+fn a_damaged_record_of_a_markers_size_does_not_hide_the_outcome_of_a_transaction() {
+    let (world, mut driver) = fresh(config("group"));
+    begin(&mut driver, 7, 0);
+    let plain = crate::support::batch(&[b"amount=100"], Codec::None, 1);
+    assert_eq!(plain.len(), ringlog_engine::format::marker::MARKER_LEN);
+    driver.append(&plain, AckLevel::Durable).unwrap();
+    end(&mut driver, 7, 0, true);
+    driver.rest().unwrap();
+    driver.checkpoint().unwrap();
+    world.kill();
+    let (path, pos) = (log_dir().join(format!("{:020}.log", 0)), record(7, 0, 0).len() + 75);
+    assert!(world.flip(&path, pos as u64, 1));
+    let driver = Driver::start(&world, config("group")).unwrap();
+    assert_eq!((driver.log.last_stable(), driver.log.damage().0), (offset(3), 1));
+}

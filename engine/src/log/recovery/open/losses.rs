@@ -22,6 +22,12 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<(), OpenError> {
         let rows = self.damage.as_deref().unwrap_or_default();
         let mut traces = missing::traces(self.fs, self.dir, listing, rows)?;
+        // The checksums lag behind a cleaner.
+        if !self.params.config.compacted {
+            let is_absent =
+                |base: &Offset| listing.logs.binary_search_by_key(base, |it| it.base).is_err();
+            traces.extend(self.aborted.bases().filter(is_absent));
+        }
         let log_start = self.params.log_start.unwrap_or_default();
         let (start, first) =
             (log_start.max(self.remote.end()), listing.logs.first().map(|it| it.base));
@@ -105,8 +111,9 @@ impl<I: Io> Recovery<'_, '_, I> {
         let next_base = self.next_base.filter(|_| !ends_log);
         let missing_to = match next_base {
             Some(next_base) => {
-                let (rows, last) =
-                    (self.damage_of(log), SegmentEnd { end, max_timestamp, next_base });
+                let was_longer = !self.params.config.compacted && self.aborted.was_longer(log);
+                let last = SegmentEnd { end, max_timestamp, next_base, was_longer };
+                let rows = self.damage_of(log);
                 missing::tail(self.fs, self.dir, log, &rows, last)
             }
             // A shortened log uses its offsets again, unless they may have had a marker.

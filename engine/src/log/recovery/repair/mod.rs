@@ -7,13 +7,11 @@
 //! | File              | Purpose                                                      |
 //! |-------------------|--------------------------------------------------------------|
 //! | `survey.rs`       | finds the damaged ranges of each segment                     |
-//! | `correction.rs`   | restores the batches whose damage leaves no doubt            |
 //! | `transactions.rs` | finds the transactions that they touch, and the lost markers |
 //! | `keys.rs`         | finds the keys of a compacted log that lose their value      |
 //! | `filler.rs`       | builds the batches that replace lost ones                    |
 //! | `rewrite.rs`      | replaces a segment, safely against a crash                   |
 
-mod correction;
 mod filler;
 mod keys;
 mod rewrite;

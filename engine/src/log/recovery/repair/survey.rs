@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use super::correction::corrected;
 use super::transactions::EventLog;
 use super::{DamagedRange, DamagedSegment, StoppedLog};
 use crate::format::cut_name::CutReason;
@@ -14,6 +13,7 @@ use crate::io::blocking::BlockingFs;
 use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{Errno, Io};
 use crate::log::Damage;
+use crate::log::recovery::correction::corrected;
 use crate::log::recovery::cursor::FileCursor;
 use crate::log::recovery::inspect::{DamageScan, ScanItem};
 use crate::log::recovery::listing::{self, LogFiles};
@@ -99,7 +99,7 @@ fn scan_segment<I: Io>(
                 &log.dir,
                 files,
                 rows,
-                SegmentEnd { end, max_timestamp, next_base },
+                SegmentEnd { end, max_timestamp, next_base, was_longer: false },
             )
         {
             let missing =

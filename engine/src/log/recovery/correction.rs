@@ -2,9 +2,11 @@
 
 use crate::format::batch::{self, BatchHeader, LENGTH_PREFIX, MAGIC_V2};
 use crate::format::checkpoint::{EpochStart, epoch_at};
+use crate::format::cut_name::CutReason;
 use crate::format::marker::MARKER_LEN;
 use crate::format::stored;
 use crate::log::Damage;
+use crate::types::Offset;
 
 /// The position of the magic in a batch, behind its length and leader epoch.
 const MAGIC_POS: usize = LENGTH_PREFIX + size_of::<i32>();
@@ -32,6 +34,23 @@ pub(super) fn corrected(
     let base = base.or((places.start() == places.end()).then_some(*places.start()))?;
     batch::assign(&mut bytes, base, epoch_at(epochs, base).unwrap_or(own_epoch)).ok()?;
     Some(bytes)
+}
+
+/// Returns true if `bytes` are the marker with this offset, except for one bit that no interrupted
+/// write explains. That leaves zeros at the start or at the end.
+pub(super) fn is_flipped_marker(bytes: &[u8], first: Offset) -> bool {
+    let (end_pos, reason) = (MARKER_LEN as u64, CutReason::Checksum);
+    let place = Damage { pos: 0, end_pos, first, next: first.next(), reason };
+    let is_marker = |it: &Vec<u8>| stored::parse_header(it).is_ok_and(|it| it.is_control());
+    let Some(intact) = corrected(bytes.to_vec(), &place, &[]).filter(is_marker) else {
+        return false;
+    };
+    let mut changed = (0..bytes.len()).filter(|at| bytes[*at] != intact[*at]);
+    let (Some(at), None) = (changed.next(), changed.next()) else { return false };
+    let is_written = |part: &[u8]| part.iter().any(|byte| *byte != 0);
+    (bytes[at] ^ intact[at]).is_power_of_two()
+        && is_written(&bytes[..=at])
+        && is_written(&bytes[at..])
 }
 
 fn flip_back(bytes: &mut [u8]) -> Option<BatchHeader> {
