@@ -35,7 +35,6 @@ impl DataDirs {
                     path.display()
                 );
                 self.placement.entry(topic.clone()).or_default().remove(&index);
-
                 self.stranded.insert((topic, index), (to, why));
                 continue;
             }

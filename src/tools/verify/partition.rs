@@ -67,8 +67,8 @@ pub(super) fn check(
         is_dense &=
             u64::try_from(expected.saturating_sub(*base)) == Ok(totals.records - records_before);
     }
-    // Compaction leaves a checkpoint, and nearly always gaps inside its segments too.
-    if is_dense && state.compacted_to.is_none() {
+    // Compaction leaves a checkpoint by the next clean stop, and mostly gaps inside segments too.
+    if is_dense && state.clean == Some(true) && state.compacted_to.is_none() {
         let is_kept = |gap: &&Range<i64>| {
             state.log_start < Some(gap.end) && state.recovery_point >= Some(gap.end)
         };

@@ -3,7 +3,7 @@
 mod golden;
 mod model;
 
-use ringlog_engine::format::batch::{RECORDS, assign, scan};
+use ringlog_engine::format::batch::{Codec, RECORDS, assign, scan};
 use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_engine::format::txn_index::{self, AbortedTxn};
 use ringlog_engine::io::Errno;
@@ -433,7 +433,7 @@ fn a_transaction_whose_marker_was_deleted_does_not_hang_after_a_crash() {
 /// No recovery point covers the marker, so other invalid bytes there would be a torn tail.
 #[test]
 fn a_flipped_bit_in_the_last_marker_before_a_crash_leaves_its_transaction_undecided() {
-    for byte in [7, 11, 16, 20, 22, 50, 69] {
+    for byte in [1, 11, 16, 20, 22, 50, 69] {
         let (world, mut driver) = fresh(config("group"));
         begin(&mut driver, 7, 0);
         end(&mut driver, 7, 0, false);
