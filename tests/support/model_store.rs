@@ -68,6 +68,7 @@ impl ModelStore {
             modified_ms: world.wall_ms(),
             aborted: segment.aborted as u32,
             has_snapshot: false,
+            is_damaged: false,
         }
     }
 

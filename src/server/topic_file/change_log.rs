@@ -73,9 +73,13 @@ impl TopicWriter {
         let text = file.render();
         fs.replace_file(&dir.join(super::FILE_NAME), text.as_bytes())?;
         for dir in dirs.iter().filter(|_| has_log) {
+            let copy = copies::path_of(dir, FILE_NAME);
+            if fs.read_file(&copy, super::FILE_BYTES_MAX) == Err(Errno::EIO) {
+                let _ = fs.unlink(&copy);
+            }
             // The copy of the topic file syncs this name. The first change reports an error.
             let how = OpenHow { write: true, create: true, ..OpenHow::default() };
-            let _ = fs.open(&copies::path_of(dir, FILE_NAME), how).and_then(|log| fs.close(log));
+            let _ = fs.open(&copy, how).and_then(|log| fs.close(log));
         }
         let copies = copies::write_all(fs, dirs, super::FILE_NAME, text.as_bytes());
         self.copies = copies.into_iter().map(Path::to_path_buf).collect();

@@ -92,7 +92,10 @@ fn drain_and_lose(it: &mut Simulation) {
     names.retain(|name| PartitionDir::parse(name).is_ok_and(|it| it.state == DirState::Current));
     let result = operator(it).move_partitions(&names, Path::new(it.dirs[0]));
     info!("{names:?} leave {dying}: {result:?}");
-    if result.is_err() || it.world.stopped() {
+    // Nobody can tell whether a dead drive had the partitions of an unfinished creation.
+    let topics = it.world.read_file(Path::new(it.dirs[0]).join("ringlog-topics.toml")).unwrap();
+    if result.is_err() || it.world.stopped() || String::from_utf8_lossy(&topics).contains("making")
+    {
         return;
     }
     end_command(it);

@@ -188,7 +188,13 @@ impl Producer {
         let mut unacked: Vec<Batch> = batches.iter().map(|batch| self.encode(batch)).collect();
         loop {
             let error = self.produce(&mut unacked).await;
-            if error != Code::NONE {
+            // A damaged batch may have had the sequence number that this one continues.
+            let damaged = self.client.network.damaged.get();
+            let is_beside_damage =
+                unacked.iter().any(|it| Some(PARTITIONS[it.partition]) == damaged);
+            if error.0 == ErrorCode::OutOfOrderSequenceNumber.code() && is_beside_damage {
+                return Err(error);
+            } else if error != Code::NONE {
                 return Err(self.justify("Produce", error));
             }
             if unacked.is_empty() {

@@ -45,6 +45,9 @@ pub struct RemoteSegment {
     pub aborted_crc: u32,
     /// Whether the upload has a producer snapshot for the offset `end`.
     pub has_snapshot: bool,
+    /// The `.log` was uploaded with damage, so it cannot stand in for the local file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_damaged: bool,
 }
 
 /// A range of whole batches from a segment that was still active.

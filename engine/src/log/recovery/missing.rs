@@ -96,9 +96,9 @@ pub(super) fn tail<I: Io>(
     if end >= next_base {
         return None;
     }
-    let is_beyond = |row: &&DamageRow| row.end_pos > log.len || row.pos >= log.len;
-    if let Some(row) = rows.last().filter(is_beyond) {
-        return Offset::new(row.next).min(Some(next_base)).filter(|next| *next > end);
+    let is_beyond = |row: &DamageRow| row.end_pos > log.len || row.pos >= log.len;
+    if rows.last().is_some_and(|row| is_beyond(row) && row.next > end.get()) {
+        return Some(next_base);
     }
     let is_lost = |relative: u32| {
         log.base.checked_add(relative.into()).is_some_and(|at| (end..next_base).contains(&at))

@@ -129,12 +129,15 @@ impl RemoteTier {
     }
 
     /// Returns true if the manifest lists this segment, which ends at `end`, as it is now. It may
-    /// have been compacted or reindexed since its upload, or have grown after a crash undid a roll.
+    /// have been compacted, reindexed or repaired since its upload, or have grown after a crash
+    /// undid a roll.
     pub fn has_copy(&self, segment: &Segment, end: Offset) -> bool {
         let rows = self.manifest.as_ref().map_or(&[][..], |manifest| &manifest.segments);
         let found = rows.binary_search_by_key(&segment.base().get(), |row| row.base);
         let local = (end.get(), segment.progress().staged().pos, segment.aborted());
-        found.is_ok_and(|at| (rows[at].end, rows[at].bytes, rows[at].aborted.into()) == local)
+        found
+            .map(|at| &rows[at])
+            .is_ok_and(|row| !row.is_damaged && (row.end, row.bytes, row.aborted.into()) == local)
     }
 
     pub fn note_evicted(&mut self, segment: &Segment, end: Offset) {

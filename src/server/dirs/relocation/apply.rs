@@ -21,7 +21,7 @@ use crate::server::dirs::arrival_name::Arrival;
 use crate::server::dirs::loaded_dir::{self, LoadedDir, PartitionRecord};
 use crate::server::dirs::{DirResult, Removals, journal_replay, topic_list};
 use crate::server::producer_ids::ProducerIds;
-use crate::server::topic_file::{FILE_NAME, NOWHERE};
+use crate::server::topic_file::{FILE_NAME, NOWHERE, topic_id};
 use crate::types::Micros;
 
 /// The epoch of a lost partition whose last one is not stored. No log is likely to have reached it.
@@ -186,6 +186,11 @@ impl Relocation {
                 &mut self.members.file.topics[self.members.topic_at[topic]].dirs[index as usize];
             *listed = to.and_then(|to| numbers[to]).unwrap_or(*listed);
         }
+        // The other partitions of a removed directory are yet to be created.
+        let listed = self.members.file.topics.iter_mut().flat_map(|topic| &mut topic.dirs);
+        listed
+            .filter(|it| self.removed.contains(it))
+            .for_each(|it| *it = numbers[0].unwrap_or(*it));
         let staying = Vec::from_iter(self.members.staying().map(|one| one.path.clone()));
         let dirs = Vec::from_iter(staying.iter().map(PathBuf::as_path));
         if !self.removed.is_empty() {
@@ -242,14 +247,19 @@ impl Relocation {
     /// Leaves the server's files in the first directory only, and frees the space of the sources.
     fn clean_up<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> Applied {
         let mut removals = Removals::quiet();
-        for (at, one) in self.members.all.iter().enumerate().filter(|(_, one)| one.loaded.is_some())
-        {
+        let deleted_ids = self.members.file.deleted.iter().map(|it| topic_id(&it.id)).collect();
+        for (at, one) in self.members.all.iter().enumerate() {
+            let Some(dir) = &one.loaded else { continue };
             let demoted = if at > 0 { topic_list::demote(fs, &one.path) } else { Ok(()) };
             if let Some(errno) = demoted.err().filter(|_| !one.is_leaving) {
                 return Err(text(io("removing the server's files from", &one.path)(errno)));
             }
             if one.is_leaving {
                 topic_list::remove_copies(fs, &one.path);
+                // No start will remove what a crash has left of a creation or a deletion.
+                let unused = dir.partitions().iter().filter(|it| it.is_removable(&deleted_ids));
+                let unused = unused.map(|it| dir.log_dir(&it.topic, it.index));
+                removals.schedule(unused.collect(), Micros(0), 0);
             }
             let found = DataDir::new(&one.path).scan(fs).unwrap_or_default().into_iter();
             let deleted = found.filter(|it| it.state == DirState::Delete).map(|it| it.path);

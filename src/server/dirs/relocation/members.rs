@@ -14,7 +14,7 @@ use crate::log::datadir::{DataDir, META, UNFINISHED_MARKER};
 use crate::server::copies;
 use crate::server::dirs::loaded_dir::{FoundPartition, LoadedDir};
 use crate::server::dirs::open_dirs::{GIVEN_UP, Locker};
-use crate::server::dirs::{arrivals, topic_list};
+use crate::server::dirs::{DirResult, arrivals, topic_list};
 use crate::server::topic_file::{Directory, FILE_NAME, StoredTopic, TopicFile, absolute, topic_id};
 
 pub(super) struct Member {
@@ -81,7 +81,28 @@ impl Members {
         let mut loaded =
             Vec::from_iter(members.all.iter_mut().filter_map(|one| one.loaded.as_mut()));
         arrivals::settle(fs, &mut loaded, &members.file).map_err(|error| error.to_string())?;
+        members.adopt_new_partitions(fs).map_err(|error| error.to_string())?;
         Ok(members)
+    }
+
+    /// Lists the partitions that a topic was gaining at a crash, as a start does.
+    fn adopt_new_partitions<I: Io>(&mut self, fs: &mut BlockingFs<'_, I>) -> DirResult {
+        let listed = self.all.iter().filter(|one| self.number_of(one).is_some());
+        let mut new = Vec::new();
+        for dir in listed.filter_map(|one| one.loaded.as_ref()) {
+            for FoundPartition { topic, index, .. } in dir.partitions() {
+                let grown = self.topic(topic).filter(|it| *index >= it.partitions);
+                if grown.is_some_and(|it| dir.holds(topic, topic_id(&it.id), *index)) {
+                    dir.sync_partition(fs, topic, *index)?;
+                    new.push((self.topic_at[topic], index.saturating_add(1)));
+                }
+            }
+        }
+        for (at, partitions) in new {
+            let topic = &mut self.file.topics[at];
+            topic.partitions = topic.partitions.max(partitions);
+        }
+        Ok(())
     }
 
     fn check<I: Io>(&self, fs: &mut BlockingFs<'_, I>) -> Result<(), String> {
@@ -171,6 +192,15 @@ impl Members {
     /// Returns `None` for a directory that is new, or was given up earlier.
     pub fn number_of(&self, member: &Member) -> Option<u16> {
         self.file.directories.iter().find(|dir| member.is(dir)).map(|dir| dir.number)
+    }
+
+    /// Returns true if a crash has come before the creation of this partition, which a start does.
+    pub fn is_uncreated(&self, topic: &StoredTopic, index: u32) -> bool {
+        let is_readable =
+            |dir: &Directory| self.all.iter().any(|one| one.is(dir) && one.loaded.is_some());
+        topic.making
+            && self.holder(&topic.name, index).is_none()
+            && self.file.place_of(topic, index).is_some_and(is_readable)
     }
 
     /// The partitions that are in another directory than the listed one, because they were moved by

@@ -120,14 +120,16 @@ impl Relocation {
                     Some(found) if found.is_leaving => {
                         moves.push(moved_from(fs, &members, found, &topic.name, index))
                     }
-                    None if is_given_up => moves.push(DirMove {
-                        topic: topic.name.clone(),
-                        topic_id: topic_id(&topic.id),
-                        index,
-                        source: PartitionSource::Lost,
-                        to: PathBuf::new(),
-                        bytes: 0,
-                    }),
+                    None if is_given_up && !members.is_uncreated(topic, index) => {
+                        moves.push(DirMove {
+                            topic: topic.name.clone(),
+                            topic_id: topic_id(&topic.id),
+                            index,
+                            source: PartitionSource::Lost,
+                            to: PathBuf::new(),
+                            bytes: 0,
+                        })
+                    }
                     _ => {}
                 }
             }

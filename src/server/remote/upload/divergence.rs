@@ -139,8 +139,11 @@ async fn ends_alike(
                 Err(error) if is_damage(&error) => return Ok(false),
                 table => table?,
             };
-            let last = table.rows.len().saturating_sub(1);
-            let Some(bytes) = table.range(last) else { return Ok(true) };
+            // A damaged chunk may have been repaired since.
+            let last = table.rows.iter().rposition(|chunk| !chunk.is_damaged);
+            let Some((last, bytes)) = last.and_then(|at| Some((at, table.range(at)?))) else {
+                return Ok(true);
+            };
             (row.base, bytes, table.rows[last].crc)
         }
         _ => return Ok(true),

@@ -57,7 +57,8 @@ pub(super) fn start_if_due(
             let ready = planned.as_ref().ok().and_then(Option::as_ref);
             is_rewrite = ready.is_some_and(|plan| plan.is_rewrite);
             let has_segments = ready.is_some_and(|plan| !plan.segments.is_empty());
-            let may_be_stale = view.swaps != progress.checked_swaps() && !copy.segments.is_empty();
+            let may_be_stale = progress.checked_swaps() != Some(view.swaps)
+                && copy.segments.iter().any(|row| view.swaps > 0 || row.is_damaged);
             (are_rewrites_due && (is_rewrite || may_be_stale))
                 || planned.is_err()
                 || (!is_rewrite && (has_segments || is_trimmed))

@@ -67,8 +67,10 @@ pub(super) fn plan<'a>(
         let is_copy = sealed_at(log, row.base).is_some_and(|local| is_copy_of(row, local));
         is_evicted(row, log) || (is_copy && !stale.contains(&row.base))
     };
-    // Only the cleaner may change a sealed segment, and it leaves a damaged log alone.
-    let mut changed = kept.segments.iter().filter(|row| !stays(row)).map(|row| row.base);
+    // Only the cleaner may change an intact segment, and it leaves a damaged log alone.
+    let is_repaired = |row: &RemoteSegment| row.is_damaged && stale.contains(&row.base);
+    let changed = kept.segments.iter().filter(|row| !stays(row) && !is_repaired(row));
+    let mut changed = changed.map(|row| row.base);
     if let Some(base) = changed.find(|base| log.has_damage || !id.may_be_compacted(view, *base)) {
         return Err(explain(format!("the local segment {base} or the next has lost records")));
     }

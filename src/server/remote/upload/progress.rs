@@ -102,7 +102,7 @@ pub(super) struct CopyProgress {
     /// The end of the copy as the shard knows it.
     told_end: Option<i64>,
     /// The number of the cleaner's swaps that a job has compared with the copy.
-    checked_swaps: u64,
+    checked_swaps: Option<u64>,
     error: Option<StoreError>,
     failures: u32,
     retry_at: Option<Instant>,
@@ -139,7 +139,7 @@ impl CopyProgress {
         &self.uploads
     }
 
-    pub fn checked_swaps(&self) -> u64 {
+    pub fn checked_swaps(&self) -> Option<u64> {
         self.checked_swaps
     }
 
@@ -164,7 +164,7 @@ impl CopyProgress {
     }
 
     pub fn on_swaps_checked(&mut self, swaps: u64) {
-        self.checked_swaps = swaps;
+        self.checked_swaps = Some(swaps);
     }
 
     pub fn end_job(&mut self, outcome: JobOutcome, now: Instant) {

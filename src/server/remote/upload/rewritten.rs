@@ -16,9 +16,9 @@ use crate::server::remote::extents::{chunk_table, is_damage};
 use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
 
-/// Returns the base offsets of the segments that a pass has changed without changing their size.
-/// Such a copy may hold a value whose tombstone, or a record whose abort marker, is gone from later
-/// segments. The other rows get their files' new times, so that each file is read once.
+/// Returns the base offsets of the segments that a pass or a repair has changed without changing
+/// their size. Such a copy may hold a value whose tombstone, or a record whose abort marker, is gone
+/// from later segments. The other rows get their files' new times, so that each file is read once.
 pub(super) async fn stale_copies(
     cx: &UploadContext,
     id: &Identity,
@@ -29,11 +29,14 @@ pub(super) async fn stale_copies(
     if log.is_swapping {
         return Ok(stale);
     }
-    for row in copy.segments.iter_mut().filter(|row| id.may_be_compacted(view, row.base)) {
+    for row in &mut copy.segments {
         let Some(local) = sealed_at(log, row.base).filter(|it| is_copy_of(row, it)) else {
             continue;
         };
-        if is_untouched(id, row).await? {
+        let may_be_repaired = row.is_damaged && local.damage.is_empty();
+        if !may_be_repaired
+            && (!id.may_be_compacted(view, row.base) || is_untouched(id, row).await?)
+        {
             continue;
         }
         let copied = match chunk_table(cx.transfers.store(), &id.prefix, row).await {

@@ -117,7 +117,7 @@ pub(super) fn scan(
 
 /// Has the server inspect these bytes of a segment. The upload reports its own failure, so an error
 /// here is ignored.
-fn report_damage(path: &Path, bytes: Range<u64>) {
+pub(super) fn report_damage(path: &Path, bytes: Range<u64>) {
     let report = Suspect::in_file(path, bytes).zip(path.parent());
     for path in report.iter().flat_map(|(suspect, dir)| suspect.report_files(dir)) {
         let _ = host().write(&path, &[]);

@@ -131,7 +131,8 @@ impl Transfers {
         let table = ChunkTable { bytes, rows: scanned.rows };
         files.push((route.prefix.chunks(upload), table.render().into()));
         try_join_all(files.iter().map(|(key, bytes)| self.store.put(key, bytes.clone()))).await?;
-        Ok((RemoteSegment { modified_ms: scanned.modified_ms, ..row }, damage))
+        (row.modified_ms, row.is_damaged) = (scanned.modified_ms, damage.is_some());
+        Ok((row, damage))
     }
 
     /// Waits until the journal may send these bytes. It has priority: segments get what it leaves

@@ -6,6 +6,7 @@ use std::time::Instant;
 use ringlog_kafka::stored::{TRANSACTIONS_TOPIC, is_internal_topic};
 
 use super::TickError;
+use crate::format::checkpoint::EpochStart;
 use crate::format::remote::{CutStatus, LogTail, TailChange, TickExtent};
 use crate::messages::upload::{CopiedOffsets, LogCut};
 use crate::policy::tiering::TieringMode;
@@ -21,6 +22,9 @@ pub(super) struct Draft {
     pub change: TailChange,
     pub has_unwritten: bool,
     pub is_direct: bool,
+    /// The end of the copy and the log's leader epochs, which the new batches must agree with.
+    pub copied_end: i64,
+    pub epochs: Vec<EpochStart>,
 }
 
 /// A log that the tick may change.
@@ -196,8 +200,8 @@ fn draft(
     if is_inside && change.status != CutStatus::Included {
         partition.progress.borrow_mut().leave_cut();
     }
-    let (has_unwritten, is_direct) =
-        cut.map_or((false, false), |cut| (cut.has_unwritten, cut.is_direct));
+    let (has_unwritten, is_direct, epochs) =
+        cut.map(|cut| (cut.has_unwritten, cut.is_direct, cut.epochs)).unwrap_or_default();
     // No shard is left to supply those bytes, so another attempt would fail too.
     if has_unwritten && !change.extents.is_empty() && cx.link.is_closed() {
         let why = format!(
@@ -207,7 +211,14 @@ fn draft(
         );
         return Err(StoreError::new(StoreErrorKind::Local, why).into());
     }
-    Ok((!tail.includes(&change)).then_some(Draft { partition, change, has_unwritten, is_direct }))
+    Ok((!tail.includes(&change)).then_some(Draft {
+        partition,
+        change,
+        has_unwritten,
+        is_direct,
+        copied_end,
+        epochs,
+    }))
 }
 
 /// Returns the change by which a tail drops its expired records, and keeps its end.
@@ -238,6 +249,8 @@ fn expiry(cx: &UploadContext, candidate: Candidate, cut: LogCut) -> Option<Draft
         change,
         has_unwritten: false,
         is_direct,
+        copied_end: tail.end,
+        epochs: Vec::new(),
     })
 }
 

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::TickError;
 use super::cut::Draft;
+use crate::format::batch_check::{BatchCheck, CheckScope};
 use crate::format::checksum::crc32c;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::{TICK_OBJECT_BYTES, TickExtent};
@@ -18,7 +19,7 @@ use crate::server::remote::host::{blocking, host, now};
 use crate::server::remote::store::{StoreError, StoreErrorKind};
 use crate::server::remote::upload::exclusion::{READ_ERRORS_LASTING, may_stall};
 use crate::server::remote::upload::progress::CatchUpGoal;
-use crate::server::remote::upload::scan::report_read_error;
+use crate::server::remote::upload::scan::{report_damage, report_read_error};
 use crate::server::remote::upload::shared::UploadContext;
 use crate::server::remote::upload::tracked::{ReadFailure, Tracked};
 use crate::tools::source::read_full;
@@ -79,6 +80,8 @@ struct ExtentRead {
     is_direct: bool,
     /// The extent's last bytes, which the file does not have yet.
     unwritten: Vec<u8>,
+    /// `None` if the extent continues another, and so may begin within a batch.
+    scope: Option<CheckScope>,
 }
 
 pub(super) async fn read(
@@ -111,16 +114,17 @@ pub(super) async fn read(
             gauges: Arc::clone(&id.entry.gauges),
             is_direct,
             unwritten,
+            scope: scope_of(draft, index.1),
         })
     });
     let reads: Vec<_> = reads.collect::<Option<_>>().ok_or(TickError::Outdated)?;
     let len = object.bytes as usize;
     let work = move || {
         let mut bytes = vec![0; len];
-        let mut run = |one: &ExtentRead| {
-            one.run(&mut bytes).map_err(|error| (one.index, one.path.clone(), error))
-        };
-        let checksums = reads.iter().map(|one| Ok((one.index, run(one)?)));
+        let checksums = reads.into_iter().map(|mut one| match one.run(&mut bytes) {
+            Ok(crc) => Ok((one.index, crc)),
+            Err(error) => Err((one.index, one.path, error)),
+        });
         let checksums = checksums.collect::<Result<_, (ExtentIndex, PathBuf, io::Error)>>()?;
         Ok(ReadObject { bytes: bytes.into(), checksums })
     };
@@ -132,6 +136,19 @@ pub(super) async fn read(
     read.map_err(|((draft, extent), path, error)| {
         let Draft { partition, change, .. } = &drafts[draft];
         on_read_error(cx, partition, change.extents[extent].end, &path, &error)
+    })
+}
+
+/// Describes the batches that begin in a draft's extent, unless it continues the previous one.
+fn scope_of(draft: &Draft, at: usize) -> Option<CheckScope> {
+    let (before, rest) = draft.change.extents.split_at(at);
+    let (own, is_in_segment) = (rest[0], |other: &&TickExtent| other.segment == rest[0].segment);
+    before.last().filter(is_in_segment).is_none().then(|| CheckScope {
+        bytes: own.in_segment(),
+        next: Some(draft.copied_end.max(own.segment)),
+        end_pos: rest.iter().rfind(is_in_segment).unwrap_or(&own).in_segment().end,
+        end: own.end,
+        epochs: draft.epochs.clone(),
     })
 }
 
@@ -171,7 +188,7 @@ fn on_read_error(
 
 impl ExtentRead {
     /// Fills the extent's place in `object`, and returns its checksum.
-    fn run(&self, object: &mut [u8]) -> io::Result<Option<u32>> {
+    fn run(&mut self, object: &mut [u8]) -> io::Result<Option<u32>> {
         let bytes = &mut object[self.extent.at as usize..][..self.extent.bytes as usize];
         let (written, unwritten) = bytes.split_at_mut(bytes.len() - self.unwritten.len());
         unwritten.copy_from_slice(&self.unwritten);
@@ -187,7 +204,17 @@ impl ExtentRead {
             read =
                 Err(io::Error::other("a failed flush may have left it incomplete until a restart"));
         }
-        read.map(|()| Some(crc32c(bytes)))
+        read.and_then(|()| self.check(bytes)).map(|()| Some(crc32c(bytes)))
+    }
+
+    /// A tick cannot mark damage, so only the upload of the sealed segment may copy that.
+    fn check(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let Some(mut check) = self.scope.take().map(BatchCheck::new) else { return Ok(()) };
+        check.feed(bytes);
+        let Some(fault) = check.fault() else { return Ok(()) };
+        let error = io::Error::other(format!("it is damaged at byte {}", fault.start));
+        report_damage(&self.path, fault);
+        Err(error)
     }
 
     fn read_file(&self, into: &mut [u8]) -> io::Result<()> {
