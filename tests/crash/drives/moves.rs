@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use ringlog_engine::io::blocking::BlockingFs;
+use ringlog_engine::io::buffers::Pool;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::offsets::{InitProducerRequest, InitProducerResponse};
 
@@ -153,6 +155,37 @@ fn the_journal_of_a_drive_that_was_given_up_reaches_no_partition() {
     site.stop(server);
     site.operator(false).remove_dir(DIRS[0].into()).unwrap();
     site.healthy_contents().assert_keeps(&before, &BTreeSet::new());
+}
+
+/// Edits the topic file into one that a crash leaves, and retires the directory of "t-1".
+fn retire_after_crash(site: &mut Site, partitions_line: &str, leaving: PathBuf) {
+    let path = Path::new(DIRS[0]).join("ringlog-topics.toml");
+    let text = String::from_utf8(site.world.read_file(&path).unwrap()).unwrap();
+    assert_eq!(text.matches("partitions = 2").count(), 1);
+    site.world.write_file_durably(path, text.replace("partitions = 2", partitions_line));
+    site.dirs.retain(|dir| *dir != leaving);
+    site.operator(false).remove_dir(leaving.clone()).unwrap();
+    // It is empty, so it may be added as a new one.
+    site.dirs.push(leaving);
+}
+
+#[test]
+fn a_partition_that_a_topic_was_gaining_at_a_crash_moves_with_the_others() {
+    let (mut site, before) = Site::filled(false, Ending::Stop);
+    let leaving = site.dir_of("t-1");
+    retire_after_crash(&mut site, "partitions = 1", leaving);
+    site.healthy_contents().assert_keeps(&before, &BTreeSet::new());
+}
+
+#[test]
+fn a_partition_that_a_crash_has_left_uncreated_is_no_loss() {
+    let mut site = Site::filled(false, Ending::Stop).0.copy(0);
+    let (leaving, mut io) = (site.dir_of("t-1"), site.world.engine());
+    let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+    fs.rename(&leaving.join("t-1"), Path::new("/elsewhere")).unwrap();
+    fs.create_dir(&leaving.join("t-1")).unwrap();
+    retire_after_crash(&mut site, "partitions = 2\nmaking = true", leaving);
+    assert_eq!(site.healthy_contents().logs["t-1"].offsets, 0..0);
 }
 
 #[test]

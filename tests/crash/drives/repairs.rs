@@ -134,6 +134,29 @@ fn a_corrupt_segment_is_not_evicted_and_so_can_be_repaired() {
 }
 
 #[test]
+fn damage_that_came_before_the_upload_leaves_no_trace_in_the_bucket_after_a_copy_from_a_backup() {
+    let site = Site::filled(true, Ending::Stop).0.copy(0);
+    let (bucket, mut server) = (site.bucket.as_ref().unwrap(), site.start().unwrap());
+    site.wait(&mut server, Micros::from_ms(300));
+    bucket.refuse_writes(true);
+    site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
+    site.wait(&mut server, Micros::from_ms(1000));
+    let (path, _) = site.segments("kept-0").into_iter().nth_back(1).unwrap();
+    assert!(site.world.flip(&path, 200, 1));
+    bucket.refuse_writes(false);
+    site.wait(&mut server, Micros::from_ms(20_000));
+    site.stop(server);
+
+    assert!(site.world.flip(&path, 200, 1));
+    let mut server = site.start().unwrap();
+    site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
+    site.wait(&mut server, Micros::from_ms(5000));
+    site.stop(server);
+    assert_eq!(site.world.read_file(&path), None, "it is evicted");
+    site.healthy_contents();
+}
+
+#[test]
 fn a_repair_moves_no_batch_that_the_journal_of_another_directory_will_write() {
     let (site, _) = Site::filled(false, Ending::Kill);
     let site = site.copy(0);
