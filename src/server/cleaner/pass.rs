@@ -15,6 +15,7 @@ use crate::compaction::{
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::COMPACTED_FILE;
+use crate::format::txn_index::CHECKSUMS_FILE;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::messages::{CompactionOrder, LogToCompact, ToCompact};
@@ -80,8 +81,9 @@ pub(super) fn run<I: Io>(
     passes: &AtomicU32,
 ) -> Result<PassResult, Error> {
     let DueLog { log, state, part, may_have_copy } = due;
-    if may_have_copy {
-        // After a restart with another policy, the uploader would take this pass for lost records.
+    if may_have_copy || fs.stat(&log.dir.join(CHECKSUMS_FILE)).is_ok() {
+        // After a restart with another policy, the uploader or recovery would take this pass for
+        // lost records.
         let (path, end) = (log.dir.join(COMPACTED_FILE), state.closed.ends.growing.to_string());
         fs.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
             Errno::ENOENT => Error::Changed,

@@ -112,13 +112,27 @@ fn a_segment_that_is_deleted_with_all_its_files_shows_no_aborted_record() {
 #[test]
 fn a_segment_with_listed_damage_that_is_emptied_loses_no_record_in_silence() {
     let (site, before) = Site::filled(false, Ending::Stop);
-    let (path, intact) = site.segments(PARTITION).into_iter().nth_back(1).unwrap();
-    assert!(site.world.flip(&path, 30, 1));
+    let (path, intact) = site.segments(PARTITION).remove(0);
+    assert!(site.world.flip(&path, 3000, 1));
     let mut server = site.start().unwrap();
     assert_ne!(Contents::read(&site, &mut server).failures(), []);
     site.stop(server);
     site.world.write_file_durably(&path, []);
     undo(&site, &before, (&path, &intact), 0..intact.len(), 1);
+}
+
+#[test]
+fn unused_space_behind_a_damaged_last_batch_is_no_damage_after_a_copy() {
+    let site = Site::filled(false, Ending::Stop).0.copy(0);
+    let before = site.copy(0).healthy_contents();
+    let (path, intact) = site.segments(PARTITION).pop().unwrap();
+    site.world.write_file_durably(&path, [&intact[..], &[0; 500]].concat());
+    for _ in ["the damage", "the copy"] {
+        assert!(site.world.flip(&path, intact.len() as u64 - 3, 6));
+        site.stop(site.start().unwrap());
+    }
+    assert!(site.world.read_file(&path).unwrap() == intact);
+    site.healthy_contents().assert_keeps(&before, &BTreeSet::new());
 }
 
 /// The `case` says whether a server runs first, and chooses the remedy.

@@ -135,13 +135,17 @@ fn a_corrupt_segment_is_not_evicted_and_so_can_be_repaired() {
 
 #[test]
 fn damage_that_came_before_the_upload_leaves_no_trace_in_the_bucket_after_a_copy_from_a_backup() {
+    [0, 1].into_iter().for_each(damage_before_the_upload);
+}
+
+fn damage_before_the_upload(segments_from_the_end: usize) {
     let site = Site::filled(true, Ending::Stop).0.copy(0);
     let (bucket, mut server) = (site.bucket.as_ref().unwrap(), site.start().unwrap());
     site.wait(&mut server, Micros::from_ms(300));
     bucket.refuse_writes(true);
     site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
     site.wait(&mut server, Micros::from_ms(1000));
-    let (path, _) = site.segments("kept-0").into_iter().nth_back(1).unwrap();
+    let (path, _) = site.segments("kept-0").into_iter().nth_back(segments_from_the_end).unwrap();
     assert!(site.world.flip(&path, 200, 1));
     bucket.refuse_writes(false);
     site.wait(&mut server, Micros::from_ms(20_000));

@@ -59,6 +59,10 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
             let batches =
                 Vec::from_iter(batches.filter(|it| it.header.is_control() == wants_marker));
             let batch = batches.get(it.prng.below(batches.len().max(1) as u64) as usize)?;
+            // Damage in front of a torn write cannot be told from it, if valid batches follow.
+            let end = batch.pos + batch.bytes.len();
+            let is_valid = |pos: &usize| scan(&intact[*pos..]).next().is_some_and(|it| it.crc_ok());
+            (end..intact.len()).find(is_valid).is_none_or(|pos| pos == end).then_some(())?;
             let len = it.pick(&[HEADER_LEN, batch.bytes.len()]);
             let byte = it.prng.below(len as u64) as usize;
             // In a compacted log, such a flip may stay within a gap, or outlast its segment.

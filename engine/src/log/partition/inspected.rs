@@ -47,9 +47,11 @@ impl Partition {
         ranges.any(|damage| damage.first == first && damage.is_unreadable())
     }
 
-    /// Returns true if the log's read errors have outlasted several retries.
+    /// Returns true if the log's read errors have outlasted several retries. A poisoned log makes
+    /// none, and needs a restart anyway.
     pub(crate) fn are_read_errors_lasting(&self) -> bool {
-        self.lookup.suspects().are_errors_lasting() || !self.health.is_writable()
+        let are_lasting = self.lookup.suspects().are_errors_lasting() || !self.health.is_writable();
+        are_lasting && !self.health.is_poisoned()
     }
 
     /// The position of the first damage after `range`, where read-ahead must end.

@@ -14,7 +14,7 @@ use super::read_derived;
 use super::resync::next_batch;
 use super::scan::ScanResult;
 
-use super::{OpenError, path_of, remove_file, with_file};
+use super::{OpenError, path_of, remote, remove_file, with_file};
 
 use crate::format::checksum::crc32c;
 
@@ -32,6 +32,8 @@ pub(super) struct AbortedCheck {
     checksums: Vec<TxnIndexChecksum>,
     /// The CRC of their file, which is 0 if it is missing. `None` if no file shows a transaction.
     checksums_crc: Option<u32>,
+    /// The checksums lag behind the cleaner, which may have changed the segments before this offset.
+    compacted_to: i64,
     /// No valid snapshot shows that the log is without transactions.
     lacks_snapshots: bool,
     /// The producers with an open transaction, where the last search has stopped.
@@ -50,6 +52,7 @@ impl AbortedCheck {
             // A corrupt file only costs the search of all segments.
             check.checksums = txn_index::parse_checksums(&bytes).unwrap_or_default();
             check.checksums_crc = Some(crc32c(&bytes));
+            check.compacted_to = remote::compacted_to(fs, dir).unwrap_or(i64::MAX);
             return Ok(check);
         }
         check.lacks_snapshots = true;
@@ -74,12 +77,13 @@ impl AbortedCheck {
     pub fn bases(&self) -> impl Iterator<Item = Offset> {
         self.checksums
             .iter()
-            .filter(|row| row.log_bytes > 0)
+            .filter(|row| row.log_bytes > 0 && row.base >= self.compacted_to)
             .filter_map(|row| Offset::new(row.base))
     }
 
     pub fn was_longer(&self, log: &LogFiles) -> bool {
-        self.saved(log.base).is_some_and(|row| row.log_bytes > log.len)
+        self.saved(log.base)
+            .is_some_and(|row| row.log_bytes > log.len && row.base >= self.compacted_to)
     }
 
     pub fn checksums_crc(&self) -> Option<u32> {

@@ -134,6 +134,12 @@ impl SavedRemote {
     }
 }
 
+/// The offset before which compaction may have changed segments, or `None` if its file is damaged.
+pub(super) fn compacted_to<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Option<i64> {
+    let bytes = fs.read_file(&dir.join(COMPACTED_FILE), DOCUMENT_BYTES_MAX).ok()?;
+    bytes.map_or(Some(0), |bytes| String::from_utf8(bytes).ok()?.parse().ok())
+}
+
 /// Lets the uploader replace the bucket's copies of these segments, as after compaction.
 pub(super) fn note_rewritten<I: Io>(
     fs: &mut BlockingFs<'_, I>,
@@ -151,8 +157,6 @@ pub(super) fn note_rewritten<I: Io>(
     let copied = saved.manifest.segments.iter().rfind(|row| row.base <= last.get());
     let Some(row) = copied else { return Ok(()) };
     let path = dir.join(COMPACTED_FILE);
-    let known = fs.read_file(&path, DOCUMENT_BYTES_MAX).ok().flatten();
-    let known = known.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
-    let end = row.end.max(known.unwrap_or(0));
+    let end = row.end.max(compacted_to(fs, dir).unwrap_or(0));
     fs.replace_file(&path, end.to_string().as_bytes()).map_err(OpenError::io("writing", path))
 }

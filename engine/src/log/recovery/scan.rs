@@ -192,6 +192,17 @@ impl ScanResult {
             None => {
                 let OffsetBounds { next_base, flushed, .. } = input.order;
                 let end = next_base.map_or(flushed, |base| base.min(flushed));
+                // Unused space or a torn tail may follow the last flushed batch. As part of its
+                // damage, they would outlive that.
+                if !input.order.is_sealed()
+                    && let Ok(header) = cursor.header(fs, pos)?
+                    && (header.base_offset, header.next_offset()) == (next.get(), end.get())
+                    && pos + (header.total_len() as u64) < cursor.len
+                    && !is_whole_despite_length(fs, cursor, pos)?
+                {
+                    self.skip(pos + header.total_len() as u64, end, fault);
+                    return Ok(true);
+                }
                 self.skip(cursor.len, end.max(next), fault);
                 Ok(false)
             }

@@ -22,7 +22,7 @@ impl<I: Io> Recovery<'_, '_, I> {
     ) -> Result<(), OpenError> {
         let rows = self.damage.as_deref().unwrap_or_default();
         let mut traces = missing::traces(self.fs, self.dir, listing, rows)?;
-        // The checksums lag behind a cleaner.
+        // The cleaner of a broker or an older version does not say how far it has come.
         if !self.params.config.compacted {
             let is_absent =
                 |base: &Offset| listing.logs.binary_search_by_key(base, |it| it.base).is_err();
