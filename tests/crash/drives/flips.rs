@@ -111,14 +111,14 @@ fn a_segment_that_is_deleted_with_all_its_files_shows_no_aborted_record() {
 
 #[test]
 fn a_segment_with_listed_damage_that_is_emptied_loses_no_record_in_silence() {
-    let (site, before) = Site::filled(false, Ending::Stop);
-    let (path, intact) = site.segments(PARTITION).remove(0);
-    assert!(site.world.flip(&path, 3000, 1));
+    let (site, before) = Site::filled(true, Ending::Stop);
+    let (path, intact) = site.segments(PARTITION).into_iter().nth_back(1).unwrap();
+    assert!(site.world.flip(&path, 30, 1));
     let mut server = site.start().unwrap();
     assert_ne!(Contents::read(&site, &mut server).failures(), []);
     site.stop(server);
     site.world.write_file_durably(&path, []);
-    undo(&site, &before, (&path, &intact), 0..intact.len(), 1);
+    undo(&site, &before, (&path, &intact), 0..intact.len(), 3);
 }
 
 #[test]

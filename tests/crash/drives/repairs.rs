@@ -149,11 +149,11 @@ fn damage_before_the_upload(segments_from_the_end: usize) {
     assert!(site.world.flip(&path, 200, 1));
     bucket.refuse_writes(false);
     site.wait(&mut server, Micros::from_ms(20_000));
+    site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
     site.stop(server);
 
     assert!(site.world.flip(&path, 200, 1));
     let mut server = site.start().unwrap();
-    site.run(&mut server, write(Rc::clone(&site.network), 2, 30));
     site.wait(&mut server, Micros::from_ms(5000));
     site.stop(server);
     assert_eq!(site.world.read_file(&path), None, "it is evicted");

@@ -103,7 +103,7 @@ pub fn damage_another_file(it: &mut Simulation, has_stopped: bool) -> Option<()>
     // evicted segments, which is left to `mishaps`.
     let (will_pass, has_bucket) = (!is_flip && !it.has_lasting_errors, it.bucket.is_some());
     let is_fit = |kind: &str| match kind {
-        "log" => false,
+        "log" | "swap" => false,
         _ if kind.ends_with(".journal") => is_flip && has_stopped || will_pass,
         "txnindex" | "ringlog-remote.json" if has_bucket => false,
         // Beside a mishap, these are the only witnesses of what the log had.
@@ -126,14 +126,15 @@ pub fn damage_another_file(it: &mut Simulation, has_stopped: bool) -> Option<()>
     Some(())
 }
 
-/// Returns false if a crash has come between the writes of a file and of its copy.
+/// Returns false if a crash has come between the writes of a file and of its copy, or a full disk
+/// has had no space for the copy of the topics.
 fn has_no_outdated_copy(world: &World, path: &Path) -> bool {
     let name = path.file_name().unwrap().to_str().unwrap().trim_start_matches("ringlog-");
     let copy = world.read_file(path.with_file_name(format!("ringlog-copy.{name}")));
     let stat = BlockingFs::new(&mut world.engine(), Pool::new(1 << 20)).stat(path).unwrap();
     let has_time =
         |copy: &[u8]| String::from_utf8_lossy(copy).contains(&format!(":{},", stat.modified_ms));
-    copy.is_none_or(|copy| {
+    copy.map_or(!name.starts_with("topics."), |copy| {
         copy.ends_with(&world.read_file(path).unwrap())
             && (has_time(&copy) || name.ends_with(".changes"))
     })

@@ -236,8 +236,9 @@ pub enum OpenError {
     #[error("{what} {}: {errno}{}", path.display(), advice(what, path, *errno))]
     Io { what: &'static str, path: PathBuf, errno: Errno },
     #[error(
-        "{}, position {pos}: {fault}; this compacted segment was to replace others, which are \
-         unchanged: move it away to keep them",
+        "{}, position {pos}: {fault}; this compacted segment was to replace others. If the \
+         crash has left them all, move it away to keep them. Otherwise move the rest of them away, \
+         and remove .swap from its name",
         path.display()
     )]
     Swap { path: PathBuf, pos: u64, fault: Fault },
