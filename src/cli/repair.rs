@@ -16,7 +16,6 @@ use crate::io::buffers::Pool;
 use crate::io::process::lock::{DirLock, WithoutLocks};
 use crate::io::process::owner::switch_to_owner;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
-
 use crate::server::config::remote::StoreArgs;
 use crate::server::dirs::repair::{PartitionRepair, Repair, RepairOutcome};
 use crate::server::remote::repair::take_copies;

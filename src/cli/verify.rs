@@ -16,17 +16,15 @@ use super::{Failure, interrupt};
 use crate::format::checkpoint::parse_offsets;
 use crate::format::identity::{MetaProperties, render_uuid};
 use crate::io::process::lock::is_held_by_ringlog;
-
 use crate::policy::units::parse_size;
 use crate::server::dirs::read_stopped_topics;
 use crate::server::remote::socket::is_standby_dir;
 use crate::server::topic_file::change_log;
 use crate::server::topics::{self, TopicFile};
 use crate::server::{preflight, producer_ids};
+use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{CHECKPOINTS, read_small};
 use crate::tools::verify::reports::DamageReports;
-
-use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::verify::{self, SecondScan, Totals};
 
 #[derive(Args, Debug)]

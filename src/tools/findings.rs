@@ -151,7 +151,6 @@ impl FindingKind {
             Self::Records => {
                 "restore the file from a copy, or let consumers skip these offsets".to_owned()
             }
-
             Self::Index | Self::TimeIndex | Self::TxnIndex | Self::Snapshot => {
                 format!("stop the server and run `ringlog index-rebuild {dir}`")
             }

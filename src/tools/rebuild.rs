@@ -161,7 +161,6 @@ impl Rebuild<'_> {
                 && batch.header.base_offset >= end
             {
                 let header = &batch.header;
-
                 end = header.next_offset();
                 let (last, max) = (header.last_offset(), header.max_timestamp);
                 if let Some((entry, time)) = builder.on_batch(batch.pos, last, max) {
@@ -182,7 +181,6 @@ impl Rebuild<'_> {
             }
             reporter.progress(walk.pos() - from);
         }
-
         times.extend(builder.close().into_iter().flat_map(|time| time.encode()));
         self.put(base, FileKind::OffsetIndex, Some(offsets))?;
         self.put(base, FileKind::TimeIndex, Some(times))?;

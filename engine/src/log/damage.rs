@@ -57,7 +57,6 @@ impl Damage {
 pub(super) struct SegmentDamage {
     /// The damaged ranges, ordered by position.
     ranges: Vec<Damage>,
-
     /// The index has misled a lookup, and that was logged.
     is_index_corrupt: bool,
 }

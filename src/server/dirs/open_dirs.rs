@@ -21,13 +21,12 @@ use super::{DataDirs, Dir, FoundPartition};
 use super::{arrivals, topic_list};
 use crate::format::identity::{MetaProperties, parse_uuid, render_uuid};
 use crate::io::blocking::BlockingFs;
-use crate::log::datadir::META;
-use crate::server::copies::{self, ACCESS_FILE, OWNER_FILE};
-
 use crate::io::process::lock::{DirLock, LockError, WithoutLocks};
 use crate::io::{Errno, Io};
+use crate::log::datadir::META;
 use crate::log::datadir::{DataDir, DataDirError, UNFINISHED_MARKER};
 use crate::server::config::ServerConfig;
+use crate::server::copies::{self, ACCESS_FILE, OWNER_FILE};
 use crate::server::error::{ControlError, path_error};
 use crate::server::topic_file::{self, TopicFile, random_id};
 

@@ -16,7 +16,6 @@ use ringlog_wire::types::ShardId;
 
 use super::harness::{Server, paths, with};
 use super::returning::{AB, mv, run_and_stop};
-
 use crate::support::offset;
 
 const ROW: &str = "0\n1\nt 1 7\n";

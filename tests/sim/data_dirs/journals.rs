@@ -182,7 +182,6 @@ fn the_journal_follows_a_partition_that_was_moved_after_a_crash() {
         }
         assert_eq!(crashed.restart(), [""; 0]);
         assert_eq!(crashed.read(&log("/a", 0)), segment.concat());
-
         let epochs = EpochCache::parse(&crashed.read("/a/t-1/leader-epoch-checkpoint")).unwrap();
         assert_eq!(epochs.end_offset_for(0, 4), Some((0, 4)));
     }

@@ -14,10 +14,8 @@ use super::record_search::{
 };
 use super::walk::{BatchWalk, HeaderScan, SCAN_BYTES, SegmentBounds, overlaps_next, scan_headers};
 use crate::format::batch::BatchHeader;
-
 use crate::format::stored;
 use crate::io::{Errno, FileId};
-
 use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
@@ -108,7 +106,6 @@ impl TimeLookup {
             listed: None,
             is_misled: false,
             batch: Vec::new(),
-
             searched: None,
         }
     }

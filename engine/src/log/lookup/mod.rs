@@ -131,7 +131,6 @@ pub(super) struct LogOffsets {
     /// The records from `start` up to this offset are only in the object store.
     pub local_start: Offset,
     pub high: Offset,
-
     pub staged: Offset,
 }
 

@@ -220,7 +220,6 @@ impl Partition {
             start: self.retention.start(),
             local_start: self.local_start(),
             high: self.durable.high(),
-
             staged: self.durable.staged(),
         };
         let Common { dir, config, pool, wake, .. } = &mut self.common;

@@ -5,7 +5,6 @@
 //! segment without one, such as a Kafka broker's, is searched for markers once instead.
 
 use std::collections::HashSet;
-
 use std::path::Path;
 
 use super::cursor::FileCursor;
@@ -13,11 +12,8 @@ use super::listing::LogFiles;
 use super::read_derived;
 use super::resync::next_batch;
 use super::scan::ScanResult;
-
 use super::{OpenError, path_of, remote, remove_file, with_file};
-
 use crate::format::checksum::crc32c;
-
 use crate::format::name::{FileKind, FileState, SegmentFile};
 use crate::format::snapshot::{self, ProducerEntry};
 use crate::format::txn_index::{self, AbortedTxn, CHECKSUMS_FILE, TXN_ENTRY_LEN, TxnIndexChecksum};

@@ -71,7 +71,6 @@ use crate::io::{Errno, FileId, Io};
 use crate::types::{Micros, Offset};
 
 pub use entry::{DetachedLog, open};
-
 pub use journaled::{JournaledRange, overwrites_other_batch};
 pub use remote::store_with_evicted;
 

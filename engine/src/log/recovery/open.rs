@@ -27,7 +27,6 @@ use crate::io::blocking::BlockingFs;
 use crate::io::op::OpenHow;
 use crate::io::unreadable::UnreadableBlocks;
 use crate::io::{FileId, Io};
-
 use crate::log::partition::Recovered;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, SegmentInit};
@@ -156,12 +155,10 @@ impl<I: Io> Recovery<'_, '_, I> {
                 None if at < scan_from => self.load_active(&listing.logs[at])?,
                 _ => self.repair(&listing.logs[at], &listing.logs[at + 1..], self.flushed)?,
             };
-
             if !continues {
                 break;
             }
         }
-
         self.restart_if_before_start()?;
         self.note_shrunk(point);
         self.remote.check_end(self.dir, self.end())?;
@@ -447,7 +444,6 @@ impl<I: Io> Recovery<'_, '_, I> {
             segment.damage.push(damage);
             self.report.damage.push(DamagedFile { path: path.to_path_buf(), damage, fault });
         }
-
         self.push(segment);
         self.keep_closed = scanned.keep_closed;
     }

@@ -54,7 +54,6 @@ pub(in crate::log) struct SegmentInit {
     pub aborted_rows: Option<Vec<u8>>,
     /// Their checksum, if `aborted_rows` is `None`.
     pub aborted_crc: u32,
-
     /// The producer snapshot at the segment's end, if it is still to be written.
     pub snapshot: Option<Vec<u8>>,
 }
@@ -95,7 +94,6 @@ impl SegmentInit {
             aborted: 0,
             aborted_rows: None,
             aborted_crc: 0,
-
             snapshot: None,
         }
     }

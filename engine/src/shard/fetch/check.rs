@@ -11,7 +11,6 @@ use std::task::{Poll, ready};
 use super::Fetches;
 use super::part::{PartCheck, Source};
 use super::request::Fetch;
-
 use crate::io::buffers::{SharedSlice, blocks_around};
 use crate::io::{Completion, Io, Op};
 use crate::log::{CheckNeed, FileRange};

@@ -329,7 +329,6 @@ impl Fetches {
         if matches!(done.result, Err(Errno::EIO)) {
             return self.retry_around(refs, fetch, at, pos..pos + u64::from(max));
         }
-
         let got = match done.result {
             Ok(Outcome::Bytes(0)) => {
                 return self.load_failed(refs, fetch, at, LoadError::FileEndsAt(pos));

@@ -15,7 +15,6 @@ use std::task::Poll;
 
 use super::Fetches;
 use super::part::{PartResult, Source};
-
 use super::request::{Fetch, Phase};
 use crate::io::Io;
 use crate::io::buffers::{Pool, blocks_around};

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::files::{JournalBytes, read, read_live};
-
 use crate::format::journal::{
     self, CommitEnd, EntryHead, HeaderError, JournalEntry, JournalFile, PartitionKey,
 };
@@ -215,7 +214,6 @@ impl<'r> Replay<'r> {
             runs(&file).iter().for_each(|run| self.write(fs, run));
         }
         self.flush_segments(fs);
-
         if let Err(error) = self.save_unapplied(fs) {
             // The old files stay and will be replayed again, so none of their partitions may
             // change.

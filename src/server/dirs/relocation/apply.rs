@@ -8,7 +8,6 @@ use super::{Applied, DirMove, PartitionSource, Relocation, text};
 use crate::format::checkpoint::EpochCache;
 use crate::format::damage::Suspect;
 use crate::format::identity::render_uuid;
-
 use crate::format::name::{DirState, FileKind, SegmentFile, dir_name, marked_dir_name};
 use crate::format::random;
 use crate::io::Io;
@@ -17,7 +16,6 @@ use crate::io::unreadable::{NewFile, copy_file};
 use crate::log::datadir::{Checkpoint, DataDir, META, io};
 use crate::server::copies::{self, ACCESS_FILE, OWNER_FILE};
 use crate::server::dirs::arrival_name::Arrival;
-
 use crate::server::dirs::loaded_dir::{self, LoadedDir, PartitionRecord};
 use crate::server::dirs::{DirResult, Removals, journal_replay, topic_list};
 use crate::server::producer_ids::ProducerIds;
@@ -158,7 +156,6 @@ impl Relocation {
         let dir = self.loaded(to);
         dir.drop_rows(topic, *index);
         record.into_iter().for_each(|record| dir.take_over(topic, *index, record));
-
         let arrival = Arrival::new(to, *topic_id, *index);
         fs.rename(&staged, &arrival.path).map_err(io("renaming", &staged)).map(|()| unreadable)
     }

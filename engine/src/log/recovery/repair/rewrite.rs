@@ -14,7 +14,6 @@ use crate::format::damage::{self as damage_file, DamageRow, Provisional};
 use crate::format::index::IndexBuilder;
 use crate::format::marker::Marker;
 use crate::format::name::{FileKind, FileState, SegmentFile};
-
 use crate::io::blocking::BlockingFs;
 use crate::io::unreadable::{NewFile, UnreadableBlocks};
 use crate::io::{Errno, Io};
