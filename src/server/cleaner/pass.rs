@@ -15,7 +15,6 @@ use crate::compaction::{
 use crate::format::index::IndexLimits;
 use crate::format::name::{FileKind, file_name};
 use crate::format::remote::COMPACTED_FILE;
-use crate::format::txn_index::CHECKSUMS_FILE;
 use crate::io::blocking::BlockingFs;
 use crate::io::{Errno, Io};
 use crate::messages::{CompactionOrder, LogToCompact, ToCompact};
@@ -57,8 +56,6 @@ pub(super) struct DueLog<'a> {
     pub log: &'a ToCompact,
     pub state: LogToCompact,
     pub part: Cleanable,
-    /// The server has a bucket, where the log may have a copy.
-    pub may_have_copy: bool,
 }
 
 /// Asks a shard for a log's state. Returns `None` if the topic's settings differ from `log`'s.
@@ -80,16 +77,14 @@ pub(super) fn run<I: Io>(
     resources: Resources,
     passes: &AtomicU32,
 ) -> Result<PassResult, Error> {
-    let DueLog { log, state, part, may_have_copy } = due;
-    if may_have_copy || fs.stat(&log.dir.join(CHECKSUMS_FILE)).is_ok() {
-        // After a restart with another policy, the uploader or recovery would take this pass for
-        // lost records.
-        let (path, end) = (log.dir.join(COMPACTED_FILE), state.closed.ends.growing.to_string());
-        fs.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
-            Errno::ENOENT => Error::Changed,
-            errno => Error::io("writing", &path)(errno),
-        })?;
-    }
+    let DueLog { log, state, part } = due;
+    // After a restart with another policy, the uploader, recovery and `verify` would take this pass
+    // for lost records.
+    let (path, end) = (log.dir.join(COMPACTED_FILE), state.closed.ends.growing.to_string());
+    fs.replace_file(&path, end.as_bytes()).map_err(|errno| match errno {
+        Errno::ENOENT => Error::Changed,
+        errno => Error::io("writing", &path)(errno),
+    })?;
     let segments = state.closed.segments.iter().take_while(|segment| segment.base < part.end);
     let segments: Vec<OldSegment> = segments.map(|segment| old_segment(fs, log, segment)).collect();
     let producers: HashMap<_, _> = state.producers.into_iter().collect();

@@ -64,7 +64,6 @@ pub struct Rounds {
     share: CleanerShare,
     mailboxes: Mailboxes,
     resources: Resources,
-    has_bucket: bool,
     drives: Vec<DriveSetup>,
     failures: Failures,
 }
@@ -82,15 +81,7 @@ struct Failures {
 impl Rounds {
     pub(super) fn new(config: &ServerConfig, mailboxes: Mailboxes, share: CleanerShare) -> Rounds {
         let resources = Resources::of(config, share.threads);
-        let has_bucket = config.remote().is_some();
-        Rounds {
-            share,
-            mailboxes,
-            resources,
-            has_bucket,
-            drives: Vec::new(),
-            failures: Failures::default(),
-        }
+        Rounds { share, mailboxes, resources, drives: Vec::new(), failures: Failures::default() }
     }
 
     /// Makes the passes give way to small appends on these drives.
@@ -127,7 +118,7 @@ impl Rounds {
             if self.failures.large_batches.contains(&log.handle) {
                 resources.key_map_bytes = resources.key_map_bytes_max() / SMALL_KEY_MAP_FACTOR;
             }
-            let due = DueLog { log: &log, state, part, may_have_copy: self.has_bucket };
+            let due = DueLog { log: &log, state, part };
             fs.set_budget(DriveSetup::budget_of(&self.drives, &log.dir));
             self.share.passes.fetch_add(1, Relaxed);
             let result = pass::run(fs, link, due, resources, &self.share.passes);

@@ -12,6 +12,7 @@ use super::{META, Totals, batches, parses, remote, text};
 use crate::format::damage;
 use crate::format::identity::{MetaProperties, parse_partition_metadata};
 use crate::format::name::{FileKind, deleted_name};
+use crate::format::remote::COMPACTED_FILE;
 use crate::format::snapshot;
 use crate::tools::findings::{Finding, FindingKind, Reporter};
 use crate::tools::partition::{
@@ -67,8 +68,9 @@ pub(super) fn check(
         is_dense &=
             u64::try_from(expected.saturating_sub(*base)) == Ok(totals.records - records_before);
     }
-    // Compaction leaves a checkpoint by the next clean stop, and mostly gaps inside segments too.
-    if is_dense && state.clean == Some(true) && state.compacted_to.is_none() {
+    // Another program's compaction mostly leaves a checkpoint, or gaps inside segments too.
+    let is_compacted = state.compacted_to.is_some() || dir.join(COMPACTED_FILE).exists();
+    if is_dense && state.clean == Some(true) && !is_compacted {
         let is_kept = |gap: &&Range<i64>| {
             state.log_start < Some(gap.end) && state.recovery_point >= Some(gap.end)
         };
