@@ -45,14 +45,16 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
     let flushed = (0..names.len()).take_while(|at| base(*at) < Some(point)).count();
     // A start reads the last segments again, so those are the interesting ones.
     let (last, span) = (flushed.checked_sub(1)?, it.pick(&[1, flushed]));
+    let may_be_lost = |at: usize| at > 0 && base(at + 1).is_some_and(|next| next <= point);
+    let is_loss = matches!(kind, 1 | 2) && (0..=last).any(may_be_lost);
     let at = last - it.prng.below(span as u64) as usize;
+    let at =
+        if is_loss && !may_be_lost(at) { (0..=last).rfind(|at| may_be_lost(*at))? } else { at };
     let (name, path) = (names[at].clone(), dir.join(names[at]));
     let intact = it.world.durable_file(&path).filter(|bytes| !bytes.is_empty())?;
     let (harm, situation) = match kind {
         0 => (flip(it, &path, 0..intact.len())?, "damaged transaction indexes"),
-        1 | 2 if at > 0 && base(at + 1).is_some_and(|next| next <= point) => {
-            (lose(it, &path, &intact), "deleted or shortened segments")
-        }
+        _ if is_loss => (lose(it, &path, &intact), "deleted or shortened segments"),
         _ => {
             let wants_marker = it.prng.below(3) > 0;
             let batches = scan(&intact).filter(|batch| batch.header.next_offset() <= point);
