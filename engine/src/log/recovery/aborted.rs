@@ -28,7 +28,7 @@ pub(super) struct AbortedCheck {
     checksums: Vec<TxnIndexChecksum>,
     /// The CRC of their file, which is 0 if it is missing. `None` if no file shows a transaction.
     checksums_crc: Option<u32>,
-    /// The checksums lag behind the cleaner, which may have changed the segments before this offset.
+    /// The checksums lag behind the cleaner, which may have changed segments before this offset.
     compacted_to: i64,
     /// No valid snapshot shows that the log is without transactions.
     lacks_snapshots: bool,

@@ -192,15 +192,10 @@ impl ScanResult {
             None => {
                 let OffsetBounds { next_base, flushed, .. } = input.order;
                 let end = next_base.map_or(flushed, |base| base.min(flushed));
-                // Unused space or a torn tail may follow the last flushed batch. As part of its
-                // damage, they would outlive that.
                 if !input.order.is_sealed()
-                    && let Ok(header) = cursor.header(fs, pos)?
-                    && (header.base_offset, header.next_offset()) == (next.get(), end.get())
-                    && pos + (header.total_len() as u64) < cursor.len
-                    && !is_whole_despite_length(fs, cursor, pos)?
+                    && let Some(end_pos) = end_of_last_flushed(fs, cursor, self.end, end)?
                 {
-                    self.skip(pos + header.total_len() as u64, end, fault);
+                    self.skip(end_pos, end, fault);
                     return Ok(true);
                 }
                 self.skip(cursor.len, end.max(next), fault);
@@ -216,4 +211,20 @@ impl ScanResult {
         self.keep_closed = true;
         self.end = Mark { end: next, pos: end_pos };
     }
+}
+
+/// Returns where the damaged batch at `at` ends, if it has the offsets up to `end` and more bytes
+/// follow. Those are unused space or a torn tail. As part of the damage, they would outlive it.
+fn end_of_last_flushed<I: Io>(
+    fs: &mut BlockingFs<'_, I>,
+    cursor: &mut FileCursor,
+    at: Mark,
+    end: Offset,
+) -> Result<Option<u64>, Errno> {
+    let Ok(header) = cursor.header(fs, at.pos)? else { return Ok(None) };
+    let end_pos = at.pos + header.total_len() as u64;
+    let is_last = (header.base_offset, header.next_offset()) == (at.end.get(), end.get())
+        && end_pos < cursor.len
+        && !is_whole_despite_length(fs, cursor, at.pos)?;
+    Ok(is_last.then_some(end_pos))
 }

@@ -17,8 +17,8 @@ use crate::server::remote::host::{host, if_found};
 use crate::server::remote::store::StoreError;
 
 /// Returns the base offsets of the segments that a pass or a repair has changed without changing
-/// their size. Such a copy may hold a value whose tombstone, or a record whose abort marker, is gone
-/// from later segments. The other rows get their files' new times, so that each file is read once.
+/// their size. Such a copy may hold a value whose tombstone, or a record whose abort marker, is
+/// gone from later segments. The other rows get their files' new times, so each file is read once.
 pub(super) async fn stale_copies(
     cx: &UploadContext,
     id: &Identity,

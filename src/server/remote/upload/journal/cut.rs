@@ -211,14 +211,8 @@ fn draft(
         );
         return Err(StoreError::new(StoreErrorKind::Local, why).into());
     }
-    Ok((!tail.includes(&change)).then_some(Draft {
-        partition,
-        change,
-        has_unwritten,
-        is_direct,
-        copied_end,
-        epochs,
-    }))
+    let draft = Draft { partition, change, has_unwritten, is_direct, copied_end, epochs };
+    Ok((!tail.includes(&draft.change)).then_some(draft))
 }
 
 /// Returns the change by which a tail drops its expired records, and keeps its end.
