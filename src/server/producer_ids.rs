@@ -24,6 +24,7 @@ use crate::protocol::offsets::InitProducerResponse;
 /// The reservation file, next to the topic file. Brokers ignore it.
 pub const FILE_NAME: &str = "ringlog-producer-ids.toml";
 
+const BYTES_MAX: usize = 4096;
 /// Ids reserved by one write of the file.
 const BLOCK: i64 = 10_000;
 /// The lowest id that ringlog allocates, far above any that a Kafka cluster reaches.
@@ -75,8 +76,11 @@ impl ProducerIds {
         let read = copies::read_checked(fs, dirs, FILE_NAME)
             .map_err(|errno| invalid(errno.to_string()))?;
         let own = read.map(|file| parse(&file.content)).transpose().map_err(invalid)?;
-        let copied =
-            dirs.iter().filter_map(|dir| parse(&FileCopy::read(fs, dir, FILE_NAME)?.content).ok());
+        let copied = dirs.iter().filter_map(|dir| match FileCopy::read(fs, dir, FILE_NAME) {
+            Some(copy) => parse(&copy.content).ok(),
+            // A directory that was the first has the original too.
+            None => parse(&fs.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok()??).ok(),
+        });
         let stored = copied.chain(own).max();
         let now = fs.io.wall_ms().saturating_mul(1000).max(FIRST);
         let next = stored.unwrap_or(0);
@@ -283,6 +287,18 @@ mod tests {
             let again = ProducerIds::load(&mut fs, &[Path::new("/d")], false).unwrap();
             assert_eq!(again.take(&mut fs), Ok(id + BLOCK), "behind what was reserved");
         }
+    }
+
+    #[test]
+    fn no_id_is_handed_out_twice_if_the_first_directory_leaves_with_a_damaged_copy() {
+        let (world, [old, new]) = (World::new(1), ["/old", "/new"].map(Path::new));
+        [old, new].iter().for_each(|dir| world.make_dir_durably(dir));
+        world.write_file_durably(old.join(FILE_NAME), render(FOUND_MAX));
+        world.write_file_durably(copies::path_of(old, FILE_NAME), "rot");
+        let mut io = world.engine();
+        let mut fs = BlockingFs::new(&mut io, Pool::new(1 << 20));
+        ProducerIds::carry_over(&mut fs, &[new], &[old]).unwrap();
+        assert_eq!(ProducerIds::load(&mut fs, &[new], false).unwrap().next(), FOUND_MAX);
     }
 
     #[test]
