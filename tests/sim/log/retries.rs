@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use crate::support::{Driver, log_dir, offset, params, sequenced, world};
+use ringlog_engine::clock::{ClockHistory, RESTART_MS};
 use ringlog_engine::format::name::{FileKind, file_name};
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
@@ -90,6 +91,22 @@ fn a_producer_does_not_expire_while_its_batch_waits_for_the_disk() {
     stage(&mut driver, 7, 0).unwrap();
     world.advance(Micros::from_ms(700_000));
     driver.submit();
+    assert!(stage(&mut driver, 7, 0).unwrap().1.repeats.is_some(), "the batch is stored twice");
+}
+
+#[test]
+fn a_clock_that_jumps_at_a_restart_makes_no_producer_seem_silent() {
+    let config = LogConfig { producer_expiration_ms: RESTART_MS / 2, ..LogConfig::default() };
+    let (world, mut driver) = fresh(config.clone());
+    store(&mut driver, 7, 0..1);
+    driver.log.roll(world.wall_ms()).unwrap();
+    driver.rest().unwrap();
+    drop(driver);
+    world.kill();
+    let last_run = ClockHistory::at(world.wall_ms());
+    world.advance(Micros::from_ms(100 * RESTART_MS as u64));
+    config.clock.start(last_run, world.now(), world.wall_ms());
+    let mut driver = Driver::open_with(&world, world.engine(), params(config)).unwrap();
     assert!(stage(&mut driver, 7, 0).unwrap().1.repeats.is_some(), "the batch is stored twice");
 }
 

@@ -13,6 +13,7 @@ use super::order::OffsetBounds;
 use super::provisional::Guesses;
 use super::read_derived;
 use super::{MARKER_BYTES_MAX, OpenError, STATE_BYTES_MAX, path_of, remove_file, with_file};
+use crate::clock::RESTART_MS;
 use crate::format::batch::{BatchHeader, RECORDS};
 use crate::format::damage::Provisional;
 use crate::format::marker::Marker;
@@ -67,6 +68,8 @@ impl Replay {
             *mark = log.base.get();
         }
         let written = listing.logs.iter().map(|log| (log.base.get(), log.modified_ms)).collect();
+        // The clock takes the beginning of a jump for a downtime. Producers may have been retrying.
+        let trusted = config.clock.trusted(now, wall);
         Replay {
             state: Producers::new(),
             end: 0,
@@ -76,7 +79,7 @@ impl Replay {
             loaded: 0,
             deleted_to: Offset::ZERO,
             deleted: Vec::new(),
-            wall: config.clock.trusted(now, wall),
+            wall: if trusted < wall { trusted.saturating_sub(RESTART_MS) } else { wall },
             now,
             expiration_ms: config.producer_expiration_ms,
             has_store: config.tiering.has_store,
