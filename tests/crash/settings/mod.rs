@@ -77,7 +77,9 @@ impl Simulation<'_> {
         let mut process = process.expect("no crash is planned");
         let is_expected = |line: &&String| {
             let is_repair = line.contains(" cut ") || line.contains("finished a compaction");
-            line.contains("topic \"t\": ") || (is_repair && last_stop != Stop::Clean)
+            // A power cut may take all unflushed records, also those below the log start offset.
+            let is_emptied = last_stop == Stop::PowerCut && line.contains("ended before its start");
+            line.contains("topic \"t\": ") || is_emptied || (is_repair && last_stop != Stop::Clean)
         };
         let alarms: Vec<_> = lines.iter().filter(|line| !is_expected(line)).collect();
         assert!(alarms.is_empty(), "false alarms after {last_stop:?}: {alarms:#?}");
