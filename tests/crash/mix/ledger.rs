@@ -385,6 +385,10 @@ impl Ledger {
         Due { log, life, process: self.process, start_min, batches }
     }
 
+    pub fn may_have_deleted(&self, log: usize, offset: i64) -> bool {
+        offset < self.logs[log].start_max
+    }
+
     /// Returns false if the server was restarted or the topic deleted since the read began.
     pub fn is_current(&self, due: &Due) -> bool {
         (due.life, due.process) == (self.life(due.log), self.process) && self.exists(due.log)

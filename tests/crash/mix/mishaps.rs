@@ -130,6 +130,12 @@ pub fn undo(it: &mut Simulation) {
     info!(has_copied, "the mishap is undone");
     it.scene.count_if(has_copied, "files copied back");
     it.scene.network.damaged.set(None);
+    let base = mishap.name.split('.').next().unwrap().parse().unwrap();
+    let is_deleted = it.world.read_file(dir.join(&mishap.name)).is_none()
+        || it.scene.ledger().may_have_deleted(mishap.log, base);
+    if is_guessed && is_deleted {
+        it.scene.network.history.borrow_mut().lost_batches.push(LOGS[mishap.log]);
+    }
 }
 
 impl Mishap {

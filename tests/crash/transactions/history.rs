@@ -55,6 +55,8 @@ pub struct History {
     pub may_remove: bool,
     /// The server has a table of producers that can be full.
     pub may_refuse_producers: bool,
+    /// The partitions whose damaged batches were deleted before a remedy could bring them back.
+    pub lost_batches: Vec<(&'static str, i32)>,
     /// How often a reader found a committed record compacted away.
     pub compacted: u64,
     pub fenced: u64,

@@ -189,9 +189,10 @@ impl Producer {
         loop {
             let error = self.produce(&mut unacked).await;
             // A damaged batch may have had the sequence number that this one continues.
-            let damaged = self.client.network.damaged.get();
+            let mut damaged = self.history().lost_batches.clone();
+            damaged.extend(self.client.network.damaged.get());
             let is_beside_damage =
-                unacked.iter().any(|it| Some(PARTITIONS[it.partition]) == damaged);
+                unacked.iter().any(|it| damaged.contains(&PARTITIONS[it.partition]));
             if error.0 == ErrorCode::OutOfOrderSequenceNumber.code() && is_beside_damage {
                 return Err(error);
             } else if error != Code::NONE {

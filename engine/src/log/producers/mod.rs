@@ -80,6 +80,8 @@ pub(in crate::log) struct Producers {
     /// The undo records of the batches that are not written yet, in offset order.
     staged: VecDeque<UndoRecord>,
     rejected: RejectedFirstBatches,
+    /// A replay has passed batches that neither a snapshot nor a segment has.
+    lacks_batches: bool,
     /// The producers that have sent nothing since a takeover.
     unheard: BTreeSet<i64>,
     /// A transaction that began before this offset may have lost batches in that takeover, or have
@@ -399,7 +401,13 @@ impl Producers {
                 self.transactions.remove(txn);
             }
             let (offset, timestamp) = (header.last_offset(), header.max_timestamp);
-            self.push_marker(marker, coordinator_epoch, offset, timestamp, now);
+            let change = self.push_marker(marker, coordinator_epoch, offset, timestamp, now);
+            // A marker has no sequence, so its producer would have to begin at 0 again.
+            if self.lacks_batches
+                && matches!(change.previous, Previous::BeforeMarker { state: None })
+            {
+                self.known.remove(&marker.producer_id);
+            }
         }
         if !header.has_producer() || header.is_control() {
             return;
@@ -418,7 +426,11 @@ impl Producers {
 
     /// Forgets every producer, but not which ids are taken.
     pub fn forget_all(&mut self) {
-        *self = Producers { greatest: self.greatest, ..Producers::new() };
+        *self = Producers { greatest: self.greatest, lacks_batches: true, ..Producers::new() };
+    }
+
+    pub fn lacks_batches(&self) -> bool {
+        self.lacks_batches
     }
 
     /// Ends the transactions that a snapshot of the same offset does not have as open.

@@ -115,10 +115,10 @@ impl AbortedCheck {
     /// Combines the entries that a scan has found up to the offset `end` with the stored ones.
     /// Returns false if the file is known to lack some of those that it had.
     ///
-    /// Damage may hide a marker, and a missing snapshot the start of a transaction. So the entries
-    /// of a file that was checked, or whose segment is damaged, replace those of the scan. The file
-    /// lacks the markers that were appended since it was written. Of a file that `is_guessed`, only
-    /// the entries of damaged markers stay.
+    /// Damage may hide a marker, and a missing snapshot the start of a transaction. In these
+    /// cases, and if the file was checked, its entries replace those of the scan. The file lacks
+    /// the markers that were appended since it was written. Of a file that `is_guessed`, only the
+    /// entries of damaged markers stay.
     pub fn combine<I: Io>(
         &self,
         fs: &mut BlockingFs<'_, I>,
@@ -127,8 +127,8 @@ impl AbortedCheck {
         scanned: &mut ScanResult,
         is_guessed: bool,
     ) -> Result<bool, OpenError> {
-        let ScanResult { aborted, damage, end, .. } = scanned;
-        if damage.is_empty() && self.last_checked != Some(log.base) {
+        let ScanResult { aborted, damage, end, lacks_earlier_batches, .. } = scanned;
+        if damage.is_empty() && !*lacks_earlier_batches && self.last_checked != Some(log.base) {
             return Ok(true);
         }
         let stored =

@@ -55,6 +55,8 @@ pub(super) struct ScanResult {
     pub first_timestamp: Option<WallMs>,
     /// The transactions that the segment's markers abort.
     pub aborted: Vec<AbortedTxn>,
+    /// The scan began without the producers of earlier segments, so it may have missed some.
+    pub lacks_earlier_batches: bool,
     pub max_timestamp: WallMs,
 }
 
@@ -76,6 +78,7 @@ pub(super) fn scan<I: Io>(
         index: SegmentIndex::empty(base, &params.config),
         first_timestamp: None,
         aborted: Vec::new(),
+        lacks_earlier_batches: producers.state.lacks_batches(),
         max_timestamp: -1,
     };
     let mut hints = IndexHints::new(input.order, path_of(&input.dir, base, FileKind::OffsetIndex));
@@ -145,8 +148,7 @@ impl ScanResult {
         let used = cursor.find_used(fs, pos)?;
         // Fewer zeros than a header's length may be the start of a torn batch.
         let ends_whole = cursor.len.is_multiple_of(DIRECT_BLOCK as u64);
-        let may_be_preallocated = ends_whole || cursor.len - pos >= HEADER_LEN as u64;
-        if used == pos && may_be_preallocated && !holds_flushed {
+        if used == pos && (ends_whole || cursor.len - pos >= HEADER_LEN as u64) && !holds_flushed {
             self.has_unused_space = true;
             return Ok(false);
         }
@@ -165,8 +167,7 @@ impl ScanResult {
             self.torn = Some(fault);
             return Ok(false);
         }
-        let found = hints.next_batch(fs, cursor, pos, next)?;
-        match found {
+        match hints.next_batch(fs, cursor, pos, next)? {
             Some((at, header)) => {
                 let from = first_offset(fs, cursor, at, &header, next)?;
                 if let Some(window) = window.filter(|_| !was_flushed)

@@ -141,6 +141,10 @@ impl Replay {
         if self.end < self.deleted_to.get() {
             self.replay_deleted(fs, dir)?;
         }
+        if self.end == 0 {
+            // The first segments may be evicted, or deleted since the last checkpoint.
+            self.skip_missing(segments.front().map_or(to, |first| first.base));
+        }
         for segment in segments {
             if self.end >= segment.end.end.get() {
                 continue;
@@ -222,14 +226,14 @@ impl Replay {
         self.end = until - 1;
     }
 
-    /// Replaces the state that has crossed damage by a snapshot up to `at`, if there is one.
+    /// Replaces a state that has missed batches by a snapshot up to `at`, if there is one.
     pub fn bridge<I: Io>(
         &mut self,
         fs: &mut BlockingFs<'_, I>,
         dir: &Path,
         at: Offset,
     ) -> Result<(), OpenError> {
-        if !self.crossed.is_empty() {
+        if !self.crossed.is_empty() || self.state.lacks_batches() {
             let before = self.loaded;
             self.load(fs, dir, at)?;
             if self.loaded != before {

@@ -405,6 +405,45 @@ fn retention_takes_the_start_of_an_open_transaction_and_the_rest_awaits_its_mark
 }
 
 #[test]
+fn a_producer_continues_if_a_lost_snapshot_leaves_only_its_marker() {
+    let (world, mut driver) = fresh(config("group"));
+    begin(&mut driver, 7, 0);
+    driver.log.roll(world.wall_ms()).unwrap();
+    end(&mut driver, 7, 0, true);
+    driver.rest().unwrap();
+    drop(driver);
+    world.kill();
+    let mut io = world.engine();
+    for (base, kind) in [(0, FileKind::Log), (1, FileKind::Snapshot)] {
+        let path = log_dir().join(file_name(base, kind));
+        BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(&path).unwrap();
+    }
+    let mut driver = Driver::open_with(&world, io, params(config("group"))).unwrap();
+    driver.log.grant(7, 0);
+    driver.append(&record(7, 0, 1), AckLevel::Durable).expect("the producer's next batch");
+}
+
+/// The first segment may be in a bucket, where its aborted record must stay hidden.
+#[test]
+fn a_lost_snapshot_does_not_cost_the_abort_of_a_transaction_in_an_absent_segment() {
+    let (world, mut driver) = fresh(config("group"));
+    begin(&mut driver, 7, 0);
+    driver.log.roll(world.wall_ms()).unwrap();
+    end(&mut driver, 7, 0, false);
+    driver.log.roll(world.wall_ms()).unwrap();
+    driver.rest().unwrap();
+    drop(driver);
+    world.kill();
+    let (mut io, before) = (world.engine(), stored_aborts(&world));
+    let names = [file_name(0, FileKind::Log), file_name(1, FileKind::Snapshot)];
+    for name in names.iter().map(String::as_str).chain([txn_index::CHECKSUMS_FILE]) {
+        BlockingFs::new(&mut io, Pool::new(1 << 20)).unlink(&log_dir().join(name)).unwrap();
+    }
+    Driver::open_with(&world, io, params(config("group"))).unwrap().rest().unwrap();
+    assert_eq!((before.len(), stored_aborts(&world)), (1, before));
+}
+
+#[test]
 fn a_transaction_whose_marker_was_deleted_does_not_hang_after_a_crash() {
     let (world, mut driver) = fresh(config("group"));
     begin(&mut driver, 7, 0);
