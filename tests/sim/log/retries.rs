@@ -106,7 +106,8 @@ fn a_clock_that_jumps_at_a_restart_makes_no_producer_seem_silent() {
     let last_run = ClockHistory::at(world.wall_ms());
     world.advance(Micros::from_ms(100 * RESTART_MS as u64));
     config.clock.start(last_run, world.now(), world.wall_ms());
-    let mut driver = Driver::open_with(&world, world.engine(), params(config)).unwrap();
+    let params = OpenParams { recovery_point: Some(offset(1)), ..params(config) };
+    let mut driver = Driver::open_with(&world, world.engine(), params).unwrap();
     assert!(stage(&mut driver, 7, 0).unwrap().1.repeats.is_some(), "the batch is stored twice");
 }
 
