@@ -76,12 +76,12 @@ impl ProducerIds {
         let read = copies::read_checked(fs, dirs, FILE_NAME)
             .map_err(|errno| invalid(errno.to_string()))?;
         let own = read.map(|file| parse(&file.content)).transpose().map_err(invalid)?;
-        let copied = dirs.iter().filter_map(|dir| match FileCopy::read(fs, dir, FILE_NAME) {
-            Some(copy) => parse(&copy.content).ok(),
-            // A directory that was the first has the original too.
-            None => parse(&fs.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok()??).ok(),
+        // Each copy and each original may be the only file with the last bound.
+        let bounds = dirs.iter().flat_map(|dir| {
+            let copy = FileCopy::read(fs, dir, FILE_NAME).map(|copy| copy.content);
+            [copy, fs.read_file(&dir.join(FILE_NAME), BYTES_MAX).ok().flatten()]
         });
-        let stored = copied.chain(own).max();
+        let stored = bounds.filter_map(|bytes| parse(&bytes?).ok()).chain(own).max();
         let now = fs.io.wall_ms().saturating_mul(1000).max(FIRST);
         let next = stored.unwrap_or(0);
         let next = if is_missing || own < Some(FIRST) { next.max(now) } else { next };
