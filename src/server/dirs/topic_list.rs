@@ -46,7 +46,7 @@ pub(super) fn read<I: Io>(
     };
     let mut file = TopicFile::parse(&text).map_err(unusable)?;
     let path = dir.join(change_log::FILE_NAME);
-    let changes = read_changes(fs, dirs, &file, &text).map_err(|why| {
+    let changes = read_changes(fs, dirs, &mut file, &text).map_err(|why| {
         let remedy =
             format!("To start without those changes, remove the line change_log from {FILE_NAME}");
         path_error(
@@ -93,7 +93,7 @@ pub(crate) fn read_stopped_topics(dir: &Path) -> Option<TopicFile> {
 fn read_changes<I: Io>(
     fs: &mut BlockingFs<'_, I>,
     dirs: &[&Path],
-    file: &TopicFile,
+    file: &mut TopicFile,
     text: &[u8],
 ) -> Result<Vec<u8>, String> {
     if file.change_log.is_none() {
@@ -104,6 +104,7 @@ fn read_changes<I: Io>(
     let mut most = own.as_ref().ok().and_then(|bytes| change_log::count(file, bytes));
     // A copy that ends before the log's last valid line lacks acked changes.
     let len_min = own.as_ref().map_or(0, |bytes| valid_ends(bytes).flatten().last().unwrap_or(0));
+    file.has_unreadable_log = own == Err(Errno::EIO);
     let mut best = own.map_err(|errno| format!("it is unreadable ({errno})"));
     for dir in dirs {
         let is_current =
@@ -280,4 +281,32 @@ pub(super) fn demote<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) -> Result<()
 pub(super) fn remove_copies<I: Io>(fs: &mut BlockingFs<'_, I>, dir: &Path) {
     SERVER_FILES.iter().for_each(|name| _ = fs.unlink(&copies::path_of(dir, name)));
     let _ = fs.sync_dir(dir);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::sim::World;
+
+    #[test]
+    fn a_start_that_is_cut_beside_an_unreadable_change_log_does_not_stop_the_next() {
+        for steps in 0..60 {
+            let (world, dir) = (World::new(steps), Path::new("/d"));
+            world.make_dir_durably(dir);
+            let mut io = world.engine();
+            let fs = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
+            let (mut writer, mut file) = (TopicWriter::default(), TopicFile::default());
+            writer.rewrite(fs, &[dir], &mut file, false).unwrap();
+            file.generation = 7;
+            assert!(writer.append(fs, dir, &file, &["gone"]));
+            assert!(world.spoil(dir.join(change_log::FILE_NAME), 0));
+            let mut file = read(fs, &[dir]).unwrap().unwrap();
+            world.cut_after(steps);
+            let _ = TopicWriter::default().rewrite(fs, &[dir], &mut file, false);
+            world.power_cut();
+            let mut io = world.engine();
+            let fs = &mut BlockingFs::new(&mut io, Pool::new(1 << 20));
+            assert_eq!(read(fs, &[dir]).unwrap().unwrap().generation, 7, "cut after {steps}");
+        }
+    }
 }

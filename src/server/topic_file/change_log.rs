@@ -68,6 +68,10 @@ impl TopicWriter {
         *self = TopicWriter::default();
         // The topic file refers to a log only if that exists, so that startup can detect its loss.
         let (dir, log) = (dirs[0], dirs[0].join(FILE_NAME));
+        // Its copies would not vouch for it after a crash between the topic file and theirs.
+        if std::mem::take(&mut file.has_unreadable_log) {
+            let _ = fs.replace_file(&log, b"");
+        }
         let has_log = !is_final && create(fs, &log).and_then(|()| fs.sync_dir(dir)).is_ok();
         file.change_log = has_log.then(|| render_uuid(random_id()));
         let text = file.render();

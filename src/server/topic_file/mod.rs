@@ -51,6 +51,9 @@ pub struct TopicFile {
     /// Those of unlisted topics mean nothing, and go with the next rewrite.
     #[serde(skip)]
     pub(super) placements: placement::Placements,
+    /// A copy has stood in for the change log, which the drive cannot read.
+    #[serde(skip)]
+    pub has_unreadable_log: bool,
 }
 
 /// A data directory, recognized by its id wherever it is mounted.
@@ -124,6 +127,7 @@ fn is_false(flag: &bool) -> bool {
 impl Default for TopicFile {
     fn default() -> Self {
         TopicFile {
+            has_unreadable_log: false,
             version: VERSION,
             generation: 0,
             change_log: None,
