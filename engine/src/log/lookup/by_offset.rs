@@ -287,6 +287,10 @@ impl OffsetLookup {
         if let Some(missing) = log.segment(number).damage().missing_tail() {
             return self.meet_damage(log, number, missing);
         }
+        self.next_segment(log, number)
+    }
+
+    fn next_segment(&mut self, log: &LogRef<'_>, number: u32) -> Option<LookupStep<Located>> {
         if number == log.segments.active_number() {
             return Some(LookupStep::Ready(Located::AtEnd));
         }
@@ -324,13 +328,16 @@ impl OffsetLookup {
         step.err()
     }
 
-    /// Reports damage that holds or follows the offset.
+    /// Reports damage that holds or follows the offset. Any other must end its segment.
     fn meet_damage(
         &mut self,
         log: &mut LogRef<'_>,
         number: u32,
         damage: Damage,
     ) -> Option<LookupStep<Located>> {
+        if self.offset >= damage.next {
+            return self.next_segment(log, number);
+        }
         if self.offset != self.wanted {
             return self.on_stable_position(log, number, damage.pos);
         }
