@@ -41,7 +41,7 @@ fn status(server: &Server) -> Value {
 pub fn wait_for_copy(site: &Site, server: &Server) {
     let ticks = site.s3.ticks();
     wait_until(server, "all is copied", || {
-        let is_copied = |one: &Value| one["copied_end"] == one["end"];
+        let is_copied = |one: &Value| one["copied_end"] == one["end"] && one["pending_bytes"] == 0;
         site.s3.ticks() > ticks + 1
             && status(server)["partitions"].as_array().unwrap().iter().all(is_copied)
     });

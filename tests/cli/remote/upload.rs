@@ -17,7 +17,7 @@ use ringlog_wire::protocol::stats::{CopiedPartition, RemoteRequest, RemoteRespon
 use ringlog_wire::types::AckLevel;
 
 use super::history::wait_for_state;
-use super::restore::wait_for_copy;
+use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::stored::{BucketCopy, has_records, parse_root};
 use crate::support::ports::free_address;
@@ -126,6 +126,24 @@ fn retention_shrinks_the_manifest_and_the_bucket() {
         let copy = BucketCopy::last(&site);
         copy.manifest.segments.is_empty() && copy.keys() == ["d"] && topic_objects(&site).len() == 1
     });
+}
+
+#[test]
+fn a_partition_that_a_restore_would_keep_offline_is_pending() {
+    let site = Site::new();
+    let server = site.serve("a", &[]);
+    create(&server, &[NO_COPY]);
+    fill(&server, "a|b|");
+    wait_for_copy(&site, &server);
+    site.s3.inject(|it| it.is_tick().then_some(Fault::Pause));
+    alter(&server, &[(ENABLE, "true")]);
+    wait_for(&server, "the segments are copied", |it| it.copied_end == 2);
+    assert!(status(&server).unwrap().pending_bytes > 0, "no tick has the partition yet");
+    site.s3.heal();
+    wait_for(&server, "nothing is pending", |it| it.pending_bytes == 0);
+    server.kill();
+    assert_eq!(restore(&site, "b", &["--force"]).0, 0);
+    assert_eq!(ask(&site.serve("b", &[]), "consume t"), "value\nvalue\n");
 }
 
 #[test]

@@ -248,7 +248,7 @@ pub struct CopiedPartition<'a> {
     pub end: i64,
     /// Bytes of the committed segments and tail pieces.
     pub remote_bytes: u64,
-    /// Bytes that wait for their upload.
+    /// Bytes that wait for their upload. At least 1 while a restore would keep the log offline.
     pub pending_bytes: u64,
     /// The time for which the oldest uncopied record has waited.
     pub lag_ms: u64,

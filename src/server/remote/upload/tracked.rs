@@ -142,6 +142,9 @@ impl Tracked {
         let tail_bytes = pieces_bytes + journaled.map(|segment| segment.bytes).sum::<u64>();
         let uncopied = log.sealed.iter().filter(|segment| segment.end > segments_end);
         let uncopied = uncopied.map(|segment| segment.bytes).sum::<u64>() + log.unsealed_bytes;
+        // A successor keeps a log offline until a tick has it, even if all its bytes are copied.
+        let pending_bytes_min = u64::from(!progress.is_in_last_cut(tail));
+        let pending_bytes = uncopied.saturating_sub(tail_bytes).max(pending_bytes_min);
         let row = CopiedPartition {
             topic: "",
             partition: self.id.entry.index,
@@ -151,7 +154,7 @@ impl Tracked {
             copied_end: copy.end().max(tail.map_or(0, |tail| tail.end)),
             end: log.staged_end,
             remote_bytes: copy.segments.iter().map(|one| one.bytes).sum::<u64>() + tail_bytes,
-            pending_bytes: if is_copied { uncopied.saturating_sub(tail_bytes) } else { 0 },
+            pending_bytes: if is_copied { pending_bytes } else { 0 },
             lag_ms: if is_copied { view.lag.as_millis() as u64 } else { 0 },
             error: "",
         };
