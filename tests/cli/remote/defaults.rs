@@ -7,7 +7,7 @@ use ringlog_client::blocking::Producer;
 
 use super::acks::append;
 use super::history::wait_for_state;
-use super::restore::{ask, restore, wait_for_copy};
+use super::restore::{ask, restore, wait_for_copy, wait_for_tick};
 use super::salvage::fenced_dirs;
 use super::site::{Site, wait_until};
 use super::standby::{ANY_PORT, SOON, await_line, first_owner, following, get, promote, serving};
@@ -142,6 +142,7 @@ fn an_incomplete_copy_leaves_no_transaction_hanging_and_no_record_to_salvage_twi
     alter(&owner, &[(ACKS, "false"), ("remote.log.copy.disable", "true")]);
     producer.abort().unwrap();
     append(&owner, "t", "c1");
+    wait_for_tick(&site, &owner);
     // The copy is resumed, but cannot catch up.
     site.s3.inject(|it| (it.is_write() && it.key.ends_with(".log")).then_some(Fault::Down));
     ask(

@@ -37,13 +37,18 @@ fn status(server: &Server) -> Value {
     try_ask(server, "remote status --json").1.parse().expect("JSON")
 }
 
+/// Waits until the bucket has a tick that began after the call.
+pub fn wait_for_tick(site: &Site, server: &Server) {
+    let ticks = site.s3.ticks();
+    wait_until(server, "a new tick is written", || site.s3.ticks() > ticks + 1);
+}
+
 /// Waits until the bucket has all that the server had at the call.
 pub fn wait_for_copy(site: &Site, server: &Server) {
-    let ticks = site.s3.ticks();
+    wait_for_tick(site, server);
     wait_until(server, "all is copied", || {
         let is_copied = |one: &Value| one["copied_end"] == one["end"] && one["pending_bytes"] == 0;
-        site.s3.ticks() > ticks + 1
-            && status(server)["partitions"].as_array().unwrap().iter().all(is_copied)
+        status(server)["partitions"].as_array().unwrap().iter().all(is_copied)
     });
 }
 
