@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::files::FileTable;
-use super::{mapping, readahead};
+use super::readahead;
 use crate::io::buffers::BufList;
 use crate::io::op::{DirEntry, Errno, LoadVisitor, Op, OpenHow, Outcome, Stat, WriteHow};
 use crate::io::sys::{self, errno_of};
@@ -180,11 +180,7 @@ impl FileCall {
             }
             FileCall::Len(fd) => sys::file_len(fd).map(Outcome::Len).map(CallOutput::Ready),
             FileCall::ReadAhead { fd, pos, len, visitor } => {
-                readahead::load(fd, pos, len)?;
-                if let Some(visitor) = visitor {
-                    mapping::visit(fd, pos, len, |bytes| visitor.visit(bytes));
-                }
-                Ok(nothing(()))
+                readahead::load(fd, pos, len, visitor.as_deref()).map(nothing)
             }
             FileCall::Read { fd, pos, flags, into } => {
                 read(fd, pos, flags, &into).map(CallOutput::Read)

@@ -1,4 +1,4 @@
-//! Shows cached bytes of a file through mmap(2), which takes half the CPU time of a read.
+//! Loads and shows the bytes of a file through mmap(2), which takes half the CPU time of a read.
 //!
 //! An access raises SIGBUS if the file was truncated, or if a page was evicted and the drive fails
 //! to read it again. A handler then replaces the mapping with zeros.
@@ -21,24 +21,68 @@ thread_local! {
 /// The action that the handler has replaced.
 static PREVIOUS: OnceLock<libc::sigaction> = OnceLock::new();
 
-/// Calls `look` with the bytes, unless they cannot be mapped.
-pub(super) fn visit(fd: RawFd, pos: u64, len: u32, look: impl FnOnce(&[u8])) {
-    PREVIOUS.get_or_init(install_handler);
-    let skip = (pos % sys::page_bytes()) as usize;
-    let (from, mapped) = (pos as libc::off64_t - skip as libc::off64_t, skip + len as usize);
-    // SAFETY: the mapping is new, and outlives the slice. Each of its pages is readable, if need be
-    // through the handler. Callers map only bytes that are never written again.
-    unsafe {
-        let at = libc::mmap64(null_mut(), mapped, libc::PROT_READ, libc::MAP_SHARED, fd, from);
-        if at == libc::MAP_FAILED {
-            return;
-        }
-        // One call is cheaper than the page faults, which remain before Linux 5.14.
-        libc::madvise(at, mapped, libc::MADV_POPULATE_READ);
-        MAPPING.set((at as usize, mapped));
-        look(std::slice::from_raw_parts(at.cast::<u8>().add(skip), len as usize));
+/// A read-only mapping of the pages that hold a range of a file.
+pub(super) struct Mapping {
+    at: *mut c_void,
+    /// The position of the first page in the file.
+    pos: u64,
+    len: usize,
+    /// The bytes of the first page that precede the range.
+    skip: usize,
+}
+
+impl Mapping {
+    pub fn new(fd: RawFd, pos: u64, len: u32) -> Option<Mapping> {
+        let skip = (pos % sys::page_bytes()) as usize;
+        let (pos, len) = (pos - skip as u64, skip + len as usize);
+        // SAFETY: the kernel chooses the address, so no other mapping is replaced.
+        let at = unsafe {
+            libc::mmap64(null_mut(), len, libc::PROT_READ, libc::MAP_SHARED, fd, pos as _)
+        };
+        (at != libc::MAP_FAILED).then(|| Mapping { at, pos, len, skip })
+    }
+
+    /// Makes faults read whole huge pages. Without MADV_RANDOM each would read the next one too.
+    pub fn prefer_huge_pages(&self) -> bool {
+        self.advise(libc::MADV_HUGEPAGE) && self.advise(libc::MADV_RANDOM)
+    }
+
+    /// Faults all pages in. Fails where an access would raise SIGBUS, and before Linux 5.14.
+    pub fn populate(&self) -> bool {
+        self.advise(libc::MADV_POPULATE_READ)
+    }
+
+    fn advise(&self, advice: c_int) -> bool {
+        // SAFETY: the range is this mapping, and none of the advice here changes its bytes.
+        unsafe { libc::madvise(self.at, self.len, advice) == 0 }
+    }
+
+    /// The positions of the pages that are not up to date. If mincore(2) fails, there are none.
+    pub fn invalid_pages(&self) -> impl Iterator<Item = u64> {
+        let page = sys::page_bytes() as usize;
+        let mut states = vec![1; self.len.div_ceil(page)];
+        // SAFETY: `states` has a byte for each page of the mapping.
+        unsafe { libc::mincore(self.at, self.len, states.as_mut_ptr()) };
+        let pages = (self.pos..).step_by(page).zip(states);
+        pages.filter(|(_, state)| state & 1 == 0).map(|(pos, _)| pos)
+    }
+
+    /// Calls `look` with the bytes of the range.
+    pub fn visit(&self, look: impl FnOnce(&[u8])) {
+        PREVIOUS.get_or_init(install_handler);
+        MAPPING.set((self.at as usize, self.len));
+        // SAFETY: the mapping outlives the slice. Each of its pages is readable, if need be through
+        // the handler. Callers map only bytes that are never written again.
+        let pages = unsafe { std::slice::from_raw_parts(self.at.cast::<u8>(), self.len) };
+        look(&pages[self.skip..]);
         MAPPING.set((0, 0));
-        libc::munmap(at, mapped);
+    }
+}
+
+impl Drop for Mapping {
+    fn drop(&mut self) {
+        // SAFETY: no slice of the mapping outlives `visit`.
+        unsafe { libc::munmap(self.at, self.len) };
     }
 }
 
@@ -82,7 +126,7 @@ mod tests {
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(&[7; 300_000]).unwrap();
         let mut seen = Vec::new();
-        super::visit(file.as_raw_fd(), 5, 200_000, |bytes| {
+        super::Mapping::new(file.as_raw_fd(), 5, 200_000).unwrap().visit(|bytes| {
             seen.push(std::hint::black_box(bytes)[199_999]);
             file.set_len(0).unwrap();
             seen.push(std::hint::black_box(bytes)[199_999]);

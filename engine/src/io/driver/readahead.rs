@@ -2,19 +2,19 @@
 //!
 //! POSIX_FADV_WILLNEED reads into base pages, which are scattered in memory. A page fault on a
 //! mapping with MADV_HUGEPAGE reads into one large folio instead: that is a single DMA segment, and
-//! sendfile(2) handles it at once. So whole huge pages of the range are faulted in, and the rest is
+//! sendfile(2) handles it at once. So a range of whole huge pages is faulted in, and any other is
 //! advised.
 //!
 //! Linux caps each POSIX_FADV_WILLNEED at the larger of the device's `read_ahead_kb` and
 //! `max_sectors_kb` (`force_page_cache_readahead`, since 4.10). So the advice is repeated from
 //! where the last one stopped, which cachestat(2) (since 6.5) reveals.
 
-use std::ops::Range;
 use std::os::fd::RawFd;
 
+use super::mapping::Mapping;
 use super::residency::is_cached;
 use crate::io::buffers::HUGE_PAGE_BYTES;
-use crate::io::op::Errno;
+use crate::io::op::{Errno, LoadVisitor};
 use crate::io::sys;
 
 const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
@@ -22,61 +22,40 @@ const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
 /// Step size without cachestat(2). Common read-ahead windows are at least this large.
 const WINDOW_MIN: u64 = 128 << 10;
 
-pub(crate) fn load(fd: RawFd, pos: u64, len: u32) -> Result<(), Errno> {
-    let end = pos + u64::from(len);
-    for huge in pos.div_ceil(HUGE_PAGE)..end / HUGE_PAGE {
-        if is_cached(fd, huge * HUGE_PAGE, HUGE_PAGE) != Ok(true) {
-            fault_in(fd, huge * HUGE_PAGE);
-        }
-    }
+/// Loads a range, and shows it to the `visitor` unless it cannot be mapped.
+pub(crate) fn load(
+    fd: RawFd,
+    pos: u64,
+    len: u32,
+    visitor: Option<&dyn LoadVisitor>,
+) -> Result<(), Errno> {
     if len == 0 {
         return Ok(());
     }
+    let mapping = Mapping::new(fd, pos, len);
+    let is_huge = pos.is_multiple_of(HUGE_PAGE) && u64::from(len).is_multiple_of(HUGE_PAGE);
+    let is_faulted_in =
+        is_huge && mapping.as_ref().is_some_and(|it| it.prefer_huge_pages() && it.populate());
+    if !is_faulted_in {
+        load_by_advice(fd, pos, len, mapping.as_ref())?;
+    }
+    if let Some((mapping, visitor)) = mapping.zip(visitor) {
+        // One call is cheaper than the page faults.
+        let _ = is_faulted_in || mapping.populate();
+        mapping.visit(|bytes| visitor.visit(bytes));
+    }
+    Ok(())
+}
+
+fn load_by_advice(fd: RawFd, pos: u64, len: u32, mapping: Option<&Mapping>) -> Result<(), Errno> {
+    let read_byte = |pos| sys::read_flagged(fd, &mut [0], pos, 0).map(drop);
     if is_cached(fd, pos, len.into()) != Ok(true) {
         start(fd, pos, len)?;
         // Reads complete roughly in order, so this waits for nearly all of them.
-        sys::read_flagged(fd, &mut [0], end - 1, 0)?;
+        read_byte(pos + u64::from(len) - 1)?;
     }
     // A page whose read has failed counts as cached, and would fail sendfile(2) within a response.
-    invalid_pages(fd, pos..end)
-        .try_for_each(|pos| sys::read_flagged(fd, &mut [0], pos, 0).map(drop))
-}
-
-/// The positions of the pages that are not up to date, by mincore(2). After a failure it has none.
-fn invalid_pages(fd: RawFd, bytes: Range<u64>) -> impl Iterator<Item = u64> {
-    let page = sys::page_bytes();
-    let first = bytes.start / page * page;
-    let len = (bytes.end - first) as usize;
-    let mut states = vec![1; len.div_ceil(page as usize)];
-    // SAFETY: the mapping is new, is never accessed, and is removed before the return. `states` has
-    // a byte for each of its pages.
-    unsafe {
-        let (any, pos) = (std::ptr::null_mut(), first as libc::off64_t);
-        let at = libc::mmap64(any, len, libc::PROT_READ, libc::MAP_SHARED, fd, pos);
-        if at != libc::MAP_FAILED {
-            libc::mincore(at, len, states.as_mut_ptr());
-            libc::munmap(at, len);
-        }
-    }
-    (0..).zip(states).filter(|(_, state)| state & 1 == 0).map(move |(at, _)| first + at * page)
-}
-
-/// Reads the huge page at `pos` by a page fault. After any failure, the caller's advice reads it.
-fn fault_in(fd: RawFd, pos: u64) {
-    let (len, pos) = (HUGE_PAGE_BYTES, pos as libc::off64_t);
-    // SAFETY: the mapping is new, is never accessed from here, and is removed before the return.
-    // MADV_POPULATE_READ (Linux 5.14) returns an error where an access would raise SIGBUS.
-    unsafe {
-        let at =
-            libc::mmap64(std::ptr::null_mut(), len, libc::PROT_READ, libc::MAP_SHARED, fd, pos);
-        if at == libc::MAP_FAILED {
-            return;
-        }
-        // Without MADV_RANDOM the kernel would read the next huge page too.
-        let advice = [libc::MADV_HUGEPAGE, libc::MADV_RANDOM, libc::MADV_POPULATE_READ];
-        let _ = advice.iter().all(|advice| libc::madvise(at, len, *advice) == 0);
-        libc::munmap(at, len);
-    }
+    mapping.into_iter().flat_map(Mapping::invalid_pages).try_for_each(read_byte)
 }
 
 /// Starts read-ahead of the range, with as many calls as needed.
