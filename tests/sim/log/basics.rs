@@ -305,15 +305,18 @@ fn lookups_outside_the_log_return_the_valid_range() {
 }
 
 #[test]
-fn the_first_batch_is_whole_and_the_last_may_be_cut() {
+fn the_first_batch_is_whole_and_only_a_small_last_one_may_be_cut() {
     let world = world(4);
     let mut driver = Driver::fresh(&world, LogConfig::default());
     let large = batch(&[&[b'v'; 5000]], Codec::None, 1);
     driver.append_acked(&large, AckLevel::Durable).unwrap();
     driver.append_acked(&large, AckLevel::Durable).unwrap();
     assert_eq!(driver.fetch(offset(0), 1).unwrap().len(), large.len());
-    assert_eq!(driver.fetch(offset(0), 6000).unwrap().len(), 6000);
+    assert_eq!(driver.fetch(offset(0), 6000).unwrap().len(), large.len());
     assert_eq!(driver.fetch(offset(0), 60_000).unwrap().len(), 2 * large.len());
+    let small = batch(&[&[b'v'; 100]], Codec::None, 1);
+    (0..40).for_each(|_| _ = driver.append_acked(&small, AckLevel::Durable).unwrap());
+    assert_eq!(driver.fetch(offset(2), 6000).unwrap().len(), 6000);
     let mut lookup = OffsetLookup::new(offset(0), 100, false);
     assert!(matches!(lookup.step(&mut driver.log, None), LookupStep::Ready(Located::NoRoom)));
 }

@@ -158,7 +158,7 @@ fn a_minimum_above_the_partition_limit_does_not_delay_answers() {
             let response = server.call(&mut wire, &ask(&parts, 8 << 20, 1 << 20, 60_000));
             assert!(server.world.now().since(began) < Micros(10_000), "nobody waits at {next}");
             let parsed = FetchResponse::parse(&response.body).unwrap();
-            assert_eq!(parsed.parts[0].bytes.len(), 64 << 10, "the limit, each time");
+            assert_eq!(batch::scan(parsed.parts[0].bytes).count(), 2, "all that fit, each time");
             for found in batch::scan(parsed.parts[0].bytes) {
                 assert_eq!(found.header.base_offset, next);
                 (next, batches) = (found.header.next_offset(), batches + 1);

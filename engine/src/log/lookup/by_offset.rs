@@ -14,6 +14,7 @@ use crate::log::damage::Damage;
 use crate::log::lookup::isolation::View;
 use crate::log::lookup::reader::{LookupStep, Reader};
 use crate::log::partition::Partition;
+use crate::log::segments::segment::Segment;
 use crate::log::shared_file::SharedFile;
 use crate::types::{Micros, Offset};
 
@@ -379,6 +380,9 @@ impl OffsetLookup {
         if len < u64::from(first) {
             return LookupStep::Ready(Located::NoRoom);
         }
+        if pos + len < stop {
+            len = without_cut_batch(segment, pos..pos + len, first) - pos;
+        }
         LookupStep::Ready(Located::Range(FileRange {
             file,
             pos,
@@ -393,6 +397,15 @@ impl OffsetLookup {
             appended_at: Micros(0),
         }))
     }
+}
+
+/// The end of a range without its partial last batch, which the reader would drop and fetch again.
+/// The index tells where large batches begin. Less than the first batch's length is given up.
+fn without_cut_batch(segment: &Segment, bytes: Range<u64>, first_batch_len: u32) -> u64 {
+    let first = u64::from(first_batch_len);
+    let ends = (bytes.start + first).max(bytes.end - first + 1)..bytes.end + 1;
+    let last = segment.index().entries_in(ends.clone()).next_back();
+    last.map(|entry| entry.pos.into()).filter(|end| ends.contains(end)).unwrap_or(bytes.end)
 }
 
 impl LogRef<'_> {
