@@ -11,8 +11,9 @@ use crate::io::FileId;
 use crate::io::buffers::HUGE_PAGE_BYTES;
 use crate::types::Handle;
 
-/// The largest read-ahead window. A window starts at the size of the response and doubles.
-const WINDOW_BYTES_MAX: u64 = 8 << 20;
+/// The largest read-ahead window. A window starts at the size of the response and doubles. It
+/// exceeds the reads in flight, so that a pause of the drive or of the consumer idles neither.
+const WINDOW_BYTES_MAX: u64 = 32 << 20;
 /// The next fetch looks up its offset in about this many bytes before the end of a response.
 pub(in crate::shard) const LOOKUP_BYTES: u64 = 32 << 10;
 /// A shard has one stream for this many bytes of its pool. A stream takes about 1/256 of that.
@@ -166,7 +167,7 @@ mod tests {
             }
             let lead = until - (pos + MIB);
             assert!(
-                lead >= if pos > 4 * MIB { 7 * MIB } else { MIB / 2 } && lead < 9 * MIB,
+                lead >= if pos > 6 * MIB { 31 * MIB } else { MIB / 2 } && lead < 33 * MIB,
                 "{pos}"
             );
         }
