@@ -97,10 +97,39 @@ fn next_start(fd: RawFd, from: u64, end: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write;
     use std::os::fd::AsRawFd;
+    use std::sync::Mutex;
 
     use super::*;
     use crate::needs;
+
+    #[derive(Debug, Default)]
+    struct Copier(Mutex<Vec<u8>>);
+
+    impl LoadVisitor for Copier {
+        fn visit(&self, bytes: &[u8]) {
+            self.0.lock().unwrap().extend_from_slice(bytes);
+        }
+    }
+
+    #[test]
+    fn a_load_shows_its_range_and_may_reach_beyond_the_file() {
+        let mut file = tempfile::tempfile_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let stored = Vec::from_iter(0..251).repeat(20_000);
+        file.write_all(&stored).unwrap();
+        file.sync_all().unwrap();
+        let load_cold = |pos, len| {
+            let seen = Copier::default();
+            sys::drop_cache(file.as_raw_fd()).unwrap();
+            load(file.as_raw_fd(), pos as u64, len as u32, Some(&seen)).unwrap();
+            seen.0.into_inner().unwrap()
+        };
+        for (pos, len) in [(HUGE_PAGE_BYTES, HUGE_PAGE_BYTES), (5000, 300_000)] {
+            assert!(load_cold(pos, len) == stored[pos..pos + len], "{pos}");
+        }
+        assert_eq!(load_cold(2 * HUGE_PAGE_BYTES, HUGE_PAGE_BYTES).last(), Some(&0));
+    }
 
     #[test]
     fn a_whole_range_is_read_ahead() {
