@@ -40,8 +40,10 @@ pub(crate) fn load(
         load_by_advice(fd, pos, len, mapping.as_ref())?;
     }
     if let Some((mapping, visitor)) = mapping.zip(visitor) {
-        // One call is cheaper than the page faults.
-        let _ = is_faulted_in || mapping.populate();
+        if !is_faulted_in {
+            // One call is cheaper than the page faults.
+            mapping.populate();
+        }
         mapping.visit(|bytes| visitor.visit(bytes));
     }
     Ok(())

@@ -380,7 +380,7 @@ impl OffsetLookup {
         if len < u64::from(first) {
             return LookupStep::Ready(Located::NoRoom);
         }
-        if pos + len < stop {
+        if len > u64::from(first) && pos + len < stop {
             len = without_cut_batch(segment, pos..pos + len, first) - pos;
         }
         LookupStep::Ready(Located::Range(FileRange {
