@@ -162,13 +162,12 @@ fn a_group_resumes_at_the_restored_end_and_no_producer_id_is_reused() {
     for topic in ["events", "scratch"] {
         ask(&server, &format!("consume {topic} --group billing"));
     }
-    let ticks = site.s3.ticks();
+    wait_for_tick(&site, &server);
     wait_until(&server, "the offsets are copied", || {
         let status = try_ask(&server, "remote status __consumer_offsets --json").1;
         let is_copied = |one: &Value| one["copied_end"] == one["end"];
         let status: Value = status.parse().unwrap();
-        site.s3.ticks() > ticks + 1
-            && status["partitions"].as_array().unwrap().iter().all(is_copied)
+        status["partitions"].as_array().unwrap().iter().all(is_copied)
     });
     let last_batch = |dir: &str| {
         let log = site.path(&format!("{dir}/scratch-0/{:020}.log", 0));

@@ -147,8 +147,9 @@ fn a_minimum_above_the_partition_limit_does_not_delay_answers() {
         let mut server = SimShard::create(SEED, &setup);
         let mut wire = server.connect();
         let handle = server.handles[0];
+        let stored = batch(&[&[3; 30 << 10]]);
         for _ in 0..40 {
-            server.produce(&mut wire, handle, &batch(&[&[3; 30 << 10]]));
+            server.produce(&mut wire, handle, &stored);
         }
         let (mut next, mut batches) = (0, 0);
         // From offset 38 on, less than the limit is left, so there a fetch would wait.
@@ -158,7 +159,7 @@ fn a_minimum_above_the_partition_limit_does_not_delay_answers() {
             let response = server.call(&mut wire, &ask(&parts, 8 << 20, 1 << 20, 60_000));
             assert!(server.world.now().since(began) < Micros(10_000), "nobody waits at {next}");
             let parsed = FetchResponse::parse(&response.body).unwrap();
-            assert_eq!(batch::scan(parsed.parts[0].bytes).count(), 2, "all that fit, each time");
+            assert_eq!(parsed.parts[0].bytes.len(), 2 * stored.len(), "all that fit, each time");
             for found in batch::scan(parsed.parts[0].bytes) {
                 assert_eq!(found.header.base_offset, next);
                 (next, batches) = (found.header.next_offset(), batches + 1);
