@@ -8,7 +8,7 @@ use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch::scan;
 
 use super::acks::{REMOTE_ACKS, append};
-use super::restore::{restore, wait_for_copy};
+use super::restore::{ask, restore, wait_for_copy};
 use super::site::{Site, wait_until};
 use super::standby::{
     ANY_PORT, await_line, first_owner, following, get, promote, role_status, serving,
@@ -166,7 +166,8 @@ fn produce_says_that_a_failover_has_lost_lines_which_were_acked() {
     wait_for(&owner, "the first line is copied", |it| it.copied_end == 1);
     site.s3.inject(|it| (it.is_tick() && it.body != FENCE).then_some(Fault::Down));
     lines.write_all(b"lost\n").unwrap();
-    wait_for(&owner, "the second line is stored", |it| it.end == 2);
+    // A record is readable only once it is durable, and then its ack is sent too.
+    wait_until(&owner, "the second line is acked", || ask(&owner, "consume t").contains("lost"));
     owner.kill();
     promote(&site, "b", &["--force"]).unwrap();
     lines.write_all(b"refused\n").unwrap();
