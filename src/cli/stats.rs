@@ -77,13 +77,18 @@ fn latencies(stats: &Stats) -> Result<Vec<LatencySummary>, Failure> {
     read.collect()
 }
 
-/// Ratios of two counters: the label, the numerator, the denominator.
-const DERIVED: [(&str, &str, &str); 5] = [
-    ("batches a write", "batches", "writes"),
-    ("waiters a flush", "flush_waiters", "flushes"),
-    ("partitions a journal commit", "journal_entries", "journal_commits"),
-    ("enters a request", "io_enters", "requests"),
-    ("sleeps a request", "sleeps", "requests"),
+/// Ratios of counters: the label, those that add up to the numerator, and the denominator.
+const DERIVED: [(&str, &[&str], &str); 6] = [
+    ("batches a write", &["batches"], "writes"),
+    ("waiters a flush", &["flush_waiters"], "flushes"),
+    ("partitions a journal commit", &["journal_entries"], "journal_commits"),
+    (
+        "bytes written a byte appended",
+        &["bytes_in", "journal_bytes", "journal_erased_bytes", "zero_fill_bytes"],
+        "bytes_in",
+    ),
+    ("enters a request", &["io_enters"], "requests"),
+    ("sleeps a request", &["sleeps"], "requests"),
 ];
 
 fn counter(stats: &Stats, name: &str) -> Option<u64> {
@@ -92,8 +97,9 @@ fn counter(stats: &Stats, name: &str) -> Option<u64> {
 
 /// The ratios whose counters both exist and whose denominator is not 0.
 fn derived(stats: &Stats) -> impl Iterator<Item = (&'static str, u64, u64)> + '_ {
-    DERIVED.iter().filter_map(|(label, part, whole)| {
-        let (part, whole) = (counter(stats, part)?, counter(stats, whole)?);
+    DERIVED.iter().filter_map(|(label, parts, whole)| {
+        let part = parts.iter().map(|part| counter(stats, part)).sum::<Option<u64>>()?;
+        let whole = counter(stats, whole)?;
         (whole > 0).then_some((*label, part, whole))
     })
 }

@@ -255,13 +255,14 @@ fn serve(
     config.security.set_auto_login(choose_login(&config)?);
     let dirs = probe(&data_dirs);
     log_guarantee(&config, &dirs);
-    let store_counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
-    let downloader = Downloader::start(&config, data_dirs.first(), &store_counters)?;
     let mut measure = |dir: &DirFacts| calibration::load(&mut blocking, &config, chosen.kind, dir);
     let first = dirs.first().and_then(&mut measure);
     let mut storage = Storage::choose(&config, &dirs, kernel::running(), first);
     let flushed_commit_dirs = storage.choose_commits(&dirs, measure);
     config.storage = storage;
+    let drives = super::tuning::drives::group(&dirs, config.shards, storage.tries_syncfs());
+    let counters = remote.as_ref().map(|it| Arc::clone(it.counters())).unwrap_or_default();
+    let downloader = Downloader::start(&config, data_dirs.first(), &drives, &counters)?;
     let tuning = ShardTuning {
         write_path: write_path::choose(config.write_path, chosen.kind, &dirs),
         polls_busily,
@@ -269,7 +270,7 @@ fn serve(
         cold_reads: cold_reads::choose(config.cold_reads, config.storage.is_direct(), &dirs),
         io_locks: data_dirs.io_locks(),
         flushed_commit_dirs,
-        drives: super::tuning::drives::group(&dirs, config.shards),
+        drives,
         online_dirs: dirs.iter().map(|dir| dir.path.clone()).collect(),
     };
     drop(reserved_ports);
@@ -286,8 +287,7 @@ fn serve(
     control.load_access(rules.clone())?;
     let uploader = start_uploader(&mut control, remote, &tuning.drives, &sender, &mailboxes)?;
     let (_dispatcher, work) = start_dispatcher(&mut control, &sender, messages)?;
-    let mut cleaner = None;
-    let mut timers = Timers::new(control.config());
+    let (mut cleaner, mut timers) = (None, Timers::new(control.config()));
     control.open_all();
     while control.phase() != Phase::Ended {
         step(&mut control, &work, &mut timers)?;

@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::config::security::Service;
-use super::config::{CheckReadsFlag, ServerConfig, ValidateFlag};
+use super::config::{CheckReadsFlag, ServerConfig, ValidateFlag, WritePathFlag};
 use super::error::RunError;
 use super::log_queue::SHARD_THREAD_PREFIX;
 use super::login::{Certificates, LoginThreads};
@@ -27,7 +27,6 @@ use crate::io::process::affinity;
 use crate::io::syscall::{SyscallIo, SyscallOptions};
 use crate::io::uring::{UringIo, UringOptions, WritePath};
 use crate::io::{Errno, FileId, Io};
-use crate::log::datadir::META;
 use crate::messages::downloads::DownloadLink;
 use crate::messages::login::ShardSecurity;
 use crate::messages::{ControlBox, ShardBox, ToControl, ToDispatcher, ToShard, WaitFlag};
@@ -222,6 +221,7 @@ impl ShardThread {
         let defaults = UringOptions::default();
         let options = UringOptions {
             write_path: self.tuning.write_path,
+            has_several_drives: self.tuning.drives.len() > 1,
             pinned_bytes_max: self.config.shard_memory_bytes / PINNED_FRACTION,
             pipes_max: self.tuning.descriptors.pipes_per_shard(),
             iowq_max: [workers_for_drives(self.tuning.drives.len()) as u32, defaults.iowq_max[1]],
@@ -294,7 +294,9 @@ impl ShardThread {
                 config.stop_timeout.min(Duration::from_secs(3600)).as_micros() as u64
             ),
             retention_interval: Micros(config.retention_check_interval.as_micros() as u64),
-            syncfs_by: config.storage.tries_syncfs().then(|| config.data_dirs[0].join(META)),
+            writes_on_workers: self.tuning.drives.len() > 1
+                && self.tuning.write_path == WritePath::Direct
+                && config.write_path != WritePathFlag::Direct,
             volatile_dirs,
             files_max: descriptors.files_per_shard - 2 * descriptors.pipes_per_shard(),
             hello,

@@ -83,8 +83,11 @@ fn rigs() -> Vec<Rig> {
     let inline = SyscallIo::new(SyscallOptions::inline()).unwrap();
     let mut engines = vec![Box::new(pooled) as Box<dyn Io>, Box::new(inline)];
     if needs::has_io_uring() {
-        for write_path in [WritePath::Direct, WritePath::Ring] {
-            let options = UringOptions { write_path, entries: 64, ..UringOptions::default() };
+        for (write_path, has_several_drives) in
+            [(WritePath::Direct, false), (WritePath::Ring, false), (WritePath::Ring, true)]
+        {
+            let usual = UringOptions::default();
+            let options = UringOptions { write_path, has_several_drives, entries: 64, ..usual };
             engines.push(Box::new(UringIo::new(options).unwrap()));
         }
     }
@@ -303,7 +306,12 @@ fn a_full_socket_parks_sends_and_sendfile_until_there_is_room() {
         let mut pos = 0;
         while pos < data.len() as u64 {
             let len = (data.len() as u64 - pos) as u32;
-            let sent = bytes_of(&rig.one(Op::Sendfile { socket, file, pos, len }).result);
+            let mut send = || rig.one(Op::Sendfile { socket, file, pos, len }).result;
+            // A wait for room ends without a read of the file, and the next call has that room.
+            let sent = bytes_of(&send().or_else(|errno| {
+                assert_eq!(errno, Errno::EAGAIN);
+                send()
+            }));
             assert!(sent > 0, "no progress at {pos}");
             pos += u64::from(sent);
         }

@@ -168,6 +168,7 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
                 FetchPathFlag::SendZc => "fetch_bytes_send_zc",
                 FetchPathFlag::Auto | FetchPathFlag::Sendfile => "fetch_bytes_sendfile",
                 FetchPathFlag::Splice => "fetch_bytes_splice",
+                FetchPathFlag::RingSplice => "fetch_bytes_ring_splice",
             };
             assert!(counter(&client, used) > 1 << 20, "{what}");
             let by_reference = counter(&client, "io_by_reference");

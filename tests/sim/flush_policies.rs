@@ -3,7 +3,6 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::rc::Rc;
 
 use ringlog::server::config::{Flags, FlushMethodFlag, IoFlag, PreallocFlag};
@@ -11,14 +10,13 @@ use ringlog_engine::format::batch::Codec;
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::io::{Op, WriteHow};
-use ringlog_engine::log::datadir::META;
 use ringlog_wire::protocol::api::Message;
 use ringlog_wire::protocol::produce::request_head;
 use ringlog_wire::protocol::stats::{StatsRequest, StatsResponse, flags};
 use ringlog_wire::protocol::topics::CreateRequest;
 use ringlog_wire::types::{AckLevel, Micros};
 
-use crate::support::simulated::{Connection, DATA_DIR, Options, Patience, Server, on_ext4};
+use crate::support::simulated::{Connection, Options, Patience, Server, on_ext4};
 
 const POLICIES: [&str; 9] = [
     "group",
@@ -85,7 +83,7 @@ fn load(flags: Flags, policies: &[&str], partitions: usize) -> Counted {
     let options = Options {
         storage,
         journal: storage.journal(),
-        syncfs_by: storage.flushes_together().then(|| Path::new(DATA_DIR).join(META)),
+        tries_syncfs: storage.shares_syncs(),
         step: Micros(500),
         ..Options::default()
     };

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::Io;
+use super::background::Work;
 use super::buffers::{BufList, Pool, Window};
-use super::drive_budget::{DriveBudget, DrivePermit, POLL_INTERVAL};
+use super::drive_budget::{BackgroundTurn, DriveBudget, POLL_INTERVAL, Transfer};
 use super::op::{
     Completion, DirEntry, Errno, FileId, Op, OpenHow, Outcome, Stat, Tag, Wait, WriteHow,
 };
@@ -81,20 +82,24 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         BlockingFs { reserves_kept: RESERVES as usize / 2, ..self }
     }
 
-    /// Makes reads and writes give way while `budget` applies. Each write is then flushed, or the
-    /// next small append would pay for it, so it can fail as a flush does.
+    /// Makes the cleaner's reads and writes give way to the durable appends of a drive. Each write
+    /// is then flushed, or the next append would pay for it, so it can fail as a flush does.
     pub fn set_budget(&mut self, budget: Option<Arc<DriveBudget>>) {
         self.budget = budget;
     }
 
-    fn await_permit(&mut self, bytes: usize) -> Result<Option<DrivePermit>, Errno> {
-        let mut permit = None;
-        while let Some(budget) = self.budget.as_ref().filter(|_| bytes >= BUDGETED_BYTES_MIN)
-            && !budget.admit(&mut permit, bytes as u64, self.io.now())
-        {
+    /// Returns `None` if the transfer need not give way.
+    fn await_turn(&mut self, bytes: usize) -> Result<Option<BackgroundTurn>, Errno> {
+        let budget = self.budget.clone().filter(|_| bytes >= BUDGETED_BYTES_MIN);
+        let Some(budget) = budget.filter(|it| it.has_appends(self.io.now())) else {
+            return Ok(None);
+        };
+        let mut turn = BackgroundTurn::default();
+        let transfer = Transfer { work: Work::Compaction, bytes: bytes as u64, fits_window: true };
+        while !budget.admit_background(&mut turn, transfer, self.io.now()) {
             self.once(Op::Timeout { at: self.io.now().plus(POLL_INTERVAL) })?;
         }
-        Ok(permit)
+        Ok(Some(turn))
     }
 
     /// Runs one op and returns its outcome together with the op.
@@ -178,7 +183,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
         let mut read = 0;
         while read < buf.len() {
             let max = (buf.len() - read).min(STEP_BYTES);
-            let _permit = self.await_permit(max)?;
+            let _turn = self.await_turn(max)?;
             let into = self.pool.window_past_bound(max);
             let (n, into) = match self.run(op(pos + read as u64, max as u32, into)) {
                 Ok((Outcome::Bytes(n), Op::Read { into, .. } | Op::ReadOnce { into, .. })) => {
@@ -232,7 +237,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
 
     /// Writes all of `bytes` at `pos`, continuing after short writes.
     pub fn write_at(&mut self, file: FileId, pos: u64, bytes: &[u8]) -> Result<(), Errno> {
-        let (permit, mut written) = (self.await_permit(bytes.len())?, 0);
+        let (turn, mut written) = (self.await_turn(bytes.len())?, 0);
         while written < bytes.len() {
             let end = bytes.len().min(written + STEP_BYTES);
             let slice = self.pool.copied_past_bound(&bytes[written..end]);
@@ -250,7 +255,16 @@ impl<'a, I: Io> BlockingFs<'a, I> {
                 Err(errno) => return Err(errno),
             }
         }
-        if permit.is_some() { self.fdatasync(file) } else { Ok(()) }
+        match turn {
+            None => Ok(()),
+            // A flush would wait for a whole commit, which leaves the cleaner far below its share.
+            Some(turn) if turn.is_behind_bulk() => {
+                // The flush at the end of the pass reports any error.
+                let _ = self.run_plain(Op::SyncRange { file, pos, len: bytes.len() as u64 });
+                Ok(())
+            }
+            Some(_turn) => self.fdatasync(file),
+        }
     }
 
     /// Reads a whole small file. Returns `None` if it is missing, EFBIG if it exceeds `bytes_max`.

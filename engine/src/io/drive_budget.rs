@@ -1,5 +1,8 @@
 //! The I/O budget of one drive, which all threads share without a lock.
 //!
+//! Background work first waits until the durable appends keep up (`append_lag`), or until its share
+//! is due (`background`). Then it is a bulk transfer like a large append.
+//!
 //! While small durable appends are active, bulk transfers need a [`DrivePermit`], which is granted
 //! once the bytes ahead of it fit a *window*. Otherwise they take the whole drive. Each permit has
 //! a position in the stream of requested bytes, as in a ticket lock, so they are granted in order.
@@ -10,6 +13,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
+use super::append_lag::AppendLag;
+use super::background::{Reservation, Shares, Work};
 use crate::types::Micros;
 
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
@@ -45,6 +50,11 @@ pub struct DriveBudget {
     has_waited: AtomicBool,
     requested_bytes: AtomicU64,
     released_bytes: AtomicU64,
+    lag: AppendLag,
+    shares: Shares,
+    /// The bytes that the logs and journals have given the drive.
+    appended_bytes: AtomicU64,
+    spare_bytes: AtomicU64,
 }
 
 /// A place in a drive's queue, and then the right to transfer. Dropping it releases its bytes.
@@ -58,6 +68,46 @@ pub struct DrivePermit {
     progress: (u64, Micros),
 }
 
+/// A background transfer that wants to begin.
+#[derive(Copy, Clone, Debug)]
+pub struct Transfer {
+    pub work: Work,
+    pub bytes: u64,
+    /// Its thread has few enough bytes in flight that an append would not wait long behind them.
+    pub fits_window: bool,
+}
+
+/// The places of a background transfer in its share and in the drive's queue.
+#[derive(Debug, Default)]
+pub struct BackgroundTurn {
+    share: Option<Share>,
+    permit: Option<DrivePermit>,
+    is_against_appends: bool,
+}
+
+impl BackgroundTurn {
+    pub fn is_taken(&self) -> bool {
+        self.share.is_some() || self.permit.is_some()
+    }
+
+    /// Returns true if the transfer has begun while the appends were behind, and none is small.
+    pub(super) fn is_behind_bulk(&self) -> bool {
+        self.is_against_appends && self.permit.is_none()
+    }
+}
+
+#[derive(Debug)]
+struct Share {
+    budget: Arc<DriveBudget>,
+    reservation: Reservation,
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.budget.shares.settle(&self.reservation);
+    }
+}
+
 impl DriveBudget {
     pub fn new(window_bytes_min: u64) -> Arc<DriveBudget> {
         Arc::new(DriveBudget {
@@ -69,7 +119,83 @@ impl DriveBudget {
             has_waited: false.into(),
             requested_bytes: 0.into(),
             released_bytes: 0.into(),
+            lag: AppendLag::default(),
+            shares: Shares::default(),
+            appended_bytes: 0.into(),
+            spare_bytes: 0.into(),
         })
+    }
+
+    pub fn lag(&self) -> &AppendLag {
+        &self.lag
+    }
+
+    /// Returns true while durable appends of any size are active.
+    pub fn has_appends(&self, now: Micros) -> bool {
+        self.lag.is_active(now) || self.applies(now)
+    }
+
+    pub fn count_appended(&self, bytes: u64) {
+        self.appended_bytes.fetch_add(bytes, Relaxed);
+        self.shares.count_appended(bytes);
+    }
+
+    /// The bytes that background work has got since the last call, because the appends kept up.
+    pub fn take_spare_bytes(&self) -> u64 {
+        self.spare_bytes.swap(0, Relaxed)
+    }
+
+    /// Counts appended bytes that `work` will have to process.
+    pub fn count_backlog(&self, work: Work, bytes: u64) {
+        self.shares.count_backlog(work, bytes);
+    }
+
+    /// Returns true if a background transfer may begin: the durable appends keep up, or its share
+    /// is due. `turn` keeps its place between calls, and must be held until the transfer has ended.
+    pub fn admit_background(
+        self: &Arc<Self>,
+        turn: &mut BackgroundTurn,
+        Transfer { work, bytes, fits_window }: Transfer,
+        now: Micros,
+    ) -> bool {
+        // One with a permit has been let through before, and bulk appends may queue behind it.
+        if turn.permit.is_none() && self.lag.is_active(now) {
+            turn.is_against_appends = self.lag.is_behind(now);
+            if turn.is_against_appends || !fits_window {
+                let share = turn.share.get_or_insert_with(|| Share {
+                    budget: Arc::clone(self),
+                    reservation: self.shares.reserve(work, bytes, self.lag.commit_bytes(), now),
+                });
+                if !self.shares.is_due(&mut share.reservation, now) {
+                    return false;
+                }
+            } else {
+                self.spare_bytes.fetch_add(bytes, Relaxed);
+            }
+            self.lag.note_background();
+        }
+        turn.share = None;
+        self.admit(&mut turn.permit, bytes, now)
+    }
+
+    /// Like [`DriveBudget::admit_background`], for a thread that has one transfer at a time and
+    /// may sleep.
+    pub fn await_turn(self: &Arc<Self>, work: Work, bytes: u64) -> BackgroundTurn {
+        let (mut turn, transfer) =
+            (Default::default(), Transfer { work, bytes, fits_window: true });
+        while !self.admit_background(&mut turn, transfer, super::now()) {
+            std::thread::sleep(std::time::Duration::from_micros(POLL_INTERVAL.0));
+        }
+        turn
+    }
+
+    /// Begins to time a durable append, and returns true, unless another one is being timed.
+    pub fn begin_timing(&self, since: Micros) -> bool {
+        self.lag.begin(since, self.appended_bytes.load(Relaxed))
+    }
+
+    pub fn end_timing(&self, now: Micros) {
+        self.lag.end(now, self.appended_bytes.load(Relaxed));
     }
 
     /// Returns true while bulk transfers need permits.

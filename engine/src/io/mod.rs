@@ -14,6 +14,8 @@
 //!   after the first has completed.
 #![allow(unsafe_code)]
 
+pub mod append_lag;
+pub mod background;
 pub mod blocking;
 pub mod buffers;
 #[cfg(test)]

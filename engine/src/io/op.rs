@@ -83,20 +83,24 @@ pub enum Op {
         bufs: BufList,
         more: bool,
     },
-    /// Sends a file range with sendfile(2) -> `Bytes`, possibly short. Waits while the socket is
-    /// full. Blocks the thread on a page cache miss, so check `Io::is_resident` first.
+    /// Sends a file range with sendfile(2) -> `Bytes`, possibly short. Blocks the thread on a page
+    /// cache miss, so check `Io::is_resident` first. That answer would not outlast a wait for a
+    /// full socket, so after such a wait the op fails with EAGAIN, and reads nothing.
     Sendfile {
         socket: FileId,
         file: FileId,
         pos: u64,
         len: u32,
     },
-    /// Like `Sendfile`, but with splice(2) through a pipe, and at most the pipe's capacity.
+    /// Like `Sendfile`, but with splice(2) through a pipe, and at most the pipe's capacity. The
+    /// pipe holds the pages during a wait.
     Splice {
         socket: FileId,
         file: FileId,
         pos: u64,
         len: u32,
+        /// Uses IORING_OP_SPLICE, which runs on a worker, if the engine has a ring.
+        is_on_ring: bool,
     },
     /// shutdown(2) in both directions, which ends pending receives and sends -> `Nothing`
     Shutdown {
@@ -160,6 +164,7 @@ pub enum Op {
         file: FileId,
     },
     /// Starts write-back of a range (sync_file_range(2)) -> `Nothing`. Makes nothing durable.
+    /// A length of 0 reaches to the end of the file.
     SyncRange {
         file: FileId,
         pos: u64,

@@ -17,11 +17,18 @@ pub enum SendPath {
     Sendfile,
     /// Sends the header, then the data with splice(2) through a pipe.
     Splice,
+    /// Like `Splice`, with io_uring's `SPLICE`, which runs on a kernel worker.
+    RingSplice,
 }
 
 impl SendPath {
-    pub const ALL: [SendPath; 4] =
-        [SendPath::Send, SendPath::SendZc, SendPath::Sendfile, SendPath::Splice];
+    pub const ALL: [SendPath; 5] = [
+        SendPath::Send,
+        SendPath::SendZc,
+        SendPath::Sendfile,
+        SendPath::Splice,
+        SendPath::RingSplice,
+    ];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -29,12 +36,13 @@ impl SendPath {
             SendPath::SendZc => "send-zc",
             SendPath::Sendfile => "sendfile",
             SendPath::Splice => "splice",
+            SendPath::RingSplice => "ring-splice",
         }
     }
 
-    /// True if the path sends straight from the page cache, and so blocks on a cache miss.
+    /// True if the path sends straight from the page cache.
     pub fn uses_page_cache(self) -> bool {
-        matches!(self, SendPath::Sendfile | SendPath::Splice)
+        matches!(self, SendPath::Sendfile | SendPath::Splice | SendPath::RingSplice)
     }
 }
 

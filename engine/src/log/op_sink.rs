@@ -2,6 +2,7 @@
 
 use super::shared_file::SharedFile;
 use crate::io::Op;
+use crate::policy::bandwidth::Transfers;
 
 const KIND_SHIFT: u32 = 28;
 const ID_MASK: u32 = (1 << KIND_SHIFT) - 1;
@@ -101,6 +102,8 @@ pub struct OpSink {
     ops: Vec<(LocalTag, Op)>,
     /// The files that `ops` closes although readers still hold them.
     still_read: Vec<SharedFile>,
+    /// The work that `ops` gives the drive.
+    pub(super) transfers: Transfers,
 }
 
 impl OpSink {
@@ -121,6 +124,10 @@ impl OpSink {
     /// Lets the caller postpone the closes of the files that are still being read.
     pub(crate) fn take_still_read(&mut self) -> Vec<SharedFile> {
         std::mem::take(&mut self.still_read)
+    }
+
+    pub(crate) fn take_transfers(&mut self) -> Transfers {
+        std::mem::take(&mut self.transfers)
     }
 
     pub fn drain(&mut self) -> impl Iterator<Item = (LocalTag, Op)> + '_ {

@@ -74,6 +74,7 @@ impl Counters {
             SendPath::SendZc => &mut self.fetch_bytes_send_zc,
             SendPath::Sendfile => &mut self.fetch_bytes_sendfile,
             SendPath::Splice => &mut self.fetch_bytes_splice,
+            SendPath::RingSplice => &mut self.fetch_bytes_ring_splice,
         } += bytes;
     }
 }
@@ -178,6 +179,8 @@ counters! {
     fetch_bytes_sendfile: Total,
     /// Fetched bytes sent by splice.
     fetch_bytes_splice: Total,
+    /// Fetched bytes sent by ring-splice.
+    fetch_bytes_ring_splice: Total,
     /// Times that a request had to wait for memory or for a flush (backpressure).
     backpressure: Total,
     /// Writes of record batches.
@@ -198,6 +201,12 @@ counters! {
     journal_checkpoint_flushes: Total,
     /// Times that a log flushed in place because the journal had no free file.
     journal_fallbacks: Total,
+    /// Drives whose bandwidth is the limit now, counted once for each shard.
+    drives_bandwidth_limited: Now,
+    /// Commits that were made in the segments, because the drive's bandwidth was the limit.
+    in_place_commits: Total,
+    /// Bytes of zero-fill, in segments and in the journal's files.
+    zero_fill_bytes: Total,
     /// Errors that took a journal out of use until the next start.
     journal_failures: Total,
     /// Bytes of commits that a start would replay, now.
@@ -277,6 +286,8 @@ counters! {
     appends_write_through: Total,
     /// Appends committed by the journal before their segment had them.
     appends_write_behind: Total,
+    /// Appends committed in their segments, to save a saturated drive the journal's bytes.
+    appends_gathered: Total,
     /// Calls of fdatasync(2) for segments, indexes and the journal.
     syncs_fdatasync: Total,
     /// Writes with RWF_DSYNC to segments and the journal.

@@ -5,6 +5,7 @@
 
 pub mod ack;
 pub mod admit;
+pub mod bandwidth;
 pub mod compaction;
 pub mod flush;
 pub mod group;

@@ -6,6 +6,10 @@
 use super::flush::{FlushMethod, FlushPolicy};
 use crate::types::Micros;
 
+/// A log starts the write-back of this many gathered bytes, so that the drive has work while their
+/// commit waits for more.
+pub(crate) const GATHERED_WRITE_BACK_BYTES: u64 = 48 << 10;
+
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Route {
     /// A write to the segment, which is flushed when the policy says so. One `syncfs` may replace
@@ -19,12 +23,20 @@ pub enum Route {
     WriteThrough,
     /// A journal commit. The segment later gets many appends in one write.
     WriteBehind,
+    /// The appends of all logs are gathered, written to their segments, and flushed together.
+    Gathered,
 }
 
 impl Route {
     #[inline]
     pub fn is_journaled(self) -> bool {
         matches!(self, Route::WriteThrough | Route::WriteBehind)
+    }
+
+    /// Returns true if the append waits for a commit of its shard, in the journal or in place.
+    #[inline]
+    pub fn awaits_commit(self) -> bool {
+        self.is_journaled() || self == Route::Gathered
     }
 
     /// Returns true if a `syncfs` may stand in for an `fdatasync` of the segment. The route `Dsync`
@@ -37,6 +49,8 @@ impl Route {
 /// The state of a log's shard, as of the log's last plan.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardLoad {
+    /// The drive has no time to write anything twice: see `policy::bandwidth`.
+    pub is_bandwidth_limited: bool,
     /// No other log has had an append for a while.
     pub is_sole_writer: bool,
     pub lacks_descriptors: bool,
@@ -60,10 +74,13 @@ pub struct JournalLoad {
 pub fn route(policy: FlushPolicy, method: FlushMethod, journal: Option<JournalLoad>) -> Route {
     if let (FlushPolicy::Group { .. }, Some(JournalLoad { shard, is_large })) = (policy, journal)
         // For these, an `fdatasync` is no slower than a commit, and writes the bytes only once.
-        && !(shard.is_sole_writer || is_large)
+        && (shard.is_bandwidth_limited || !(shard.is_sole_writer || is_large))
         // A log with journaled bytes cannot close its file.
         && !shard.lacks_descriptors
     {
+        if shard.is_bandwidth_limited {
+            return Route::Gathered;
+        }
         // An upload takes unwritten bytes from memory, which spares it the opening of each file.
         let pays = shard.has_frequent_commits || shard.has_remote_acks;
         // A disk that fills up must refuse appends, and not strand acked ones in the journal.
@@ -117,7 +134,9 @@ mod tests {
     fn the_load_chooses_among_the_routes_of_group_commit() {
         type Change = fn(&mut JournalLoad);
         // The columns are without and with `remote.acks`.
-        let table: [(Change, [Route; 2]); 7] = [
+        let table: [(Change, [Route; 2]); 9] = [
+            (|it| it.shard.is_bandwidth_limited = true, [Gathered; 2]),
+            (|it| (it.shard.is_bandwidth_limited, it.is_large) = (true, true), [Gathered; 2]),
             (|_| (), [WriteBehind; 2]),
             (|it| it.is_large = true, [InPlace; 2]),
             (|it| it.shard.is_sole_writer = true, [InPlace; 2]),

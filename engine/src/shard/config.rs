@@ -42,9 +42,8 @@ pub struct ShardConfig {
     pub stop_timeout: Micros,
     /// Kafka's `log.retention.check.interval.ms`.
     pub retention_interval: Micros,
-    /// A file on the file system that holds all logs, for syncfs(2). With `None`, each log is
-    /// flushed by its own fdatasync(2).
-    pub syncfs_by: Option<PathBuf>,
+    /// Workers make all buffered writes, because one that waits would hold up the other drives.
+    pub writes_on_workers: bool,
     /// The data directories that no flush makes durable, such as those on a tmpfs.
     pub volatile_dirs: Vec<PathBuf>,
     /// File descriptors that this shard's logs may use.

@@ -225,6 +225,7 @@ impl<I: Io> Shard<I> {
         counters.recovery_cuts = recovered.cuts;
         counters.recovery_cut_bytes = recovered.cut_bytes;
         counters.offloaded_jobs = self.offload.jobs();
+        counters.drives_bandwidth_limited = self.disk.bandwidth_limited_drives();
         self.events.report(&mut counters);
         self.control.send(ToDispatcher::Snapshot {
             shard: self.config.id,

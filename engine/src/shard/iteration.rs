@@ -12,7 +12,7 @@ use super::produce::acked::ack_response;
 use super::produce::remote_acks::HeldResponse;
 use super::requests::Handlers;
 use super::{Lifecycle, Shard};
-use crate::io::{Completion, Errno, Io, Wait};
+use crate::io::{Completion, Errno, Io, Op, Wait};
 use crate::throttle::log_seldom;
 use crate::types::Micros;
 
@@ -182,6 +182,9 @@ impl<I: Io> Shard<I> {
             Label::Accept(listener) => refs.connections.accepted(cx, listener, done.result),
             Label::AcceptAgain(listener) => refs.connections.accept(cx, listener),
             Label::Receive(id) => refs.connections.received(cx, id, done),
+            Label::Send(id) if matches!(done.op, Op::ReadAhead { .. }) => {
+                handlers.fetches.reload_done(refs, id, done)
+            }
             Label::Send(id) => {
                 let Some(cut) = refs.connections.sent(cx, id, done) else { return };
                 if let Some(len) = cut.unreadable_len {
@@ -194,7 +197,8 @@ impl<I: Io> Shard<I> {
                 log_seldom!(error, "fetch: the response to {} is truncated: {why}", cut.peer);
             }
             Label::Log { slot, local } => refs.partitions.on_log_done(cx, slot, local, done),
-            Label::SyncFs => refs.partitions.on_syncfs(cx, done.result.err()),
+            Label::SyncFs(drive) => refs.partitions.on_syncfs(cx, drive, done.result.err()),
+            Label::WriteBack(drive) => cx.disk.on_write_back(drive.into()),
             Label::StopSyncFs => refs.partitions.on_stop_syncfs(cx, done.result.err()),
             Label::JournalCommit(index) => refs.partitions.on_commit_done(cx, index, done),
             Label::JournalFile(index) => refs.partitions.on_journal_file_done(cx, index, done),
@@ -309,6 +313,9 @@ impl<I: Io> Shard<I> {
     fn submit_disk_reads(&mut self) {
         if self.handlers.fetches.has_loads() || self.disk.has_waiting_reads() {
             let (refs, handlers) = &mut self.split();
+            while let Some(conn) = refs.cx.disk.next_reload() {
+                handlers.fetches.begin_reload(refs, conn);
+            }
             handlers.fetches.submit_disk_reads(refs);
             self.disk.submit_streamed_reads(&mut self.events);
         }

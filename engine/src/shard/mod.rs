@@ -50,7 +50,9 @@
 //! A is *in place*. B, the *journal*, takes small appends under the policy `group` while several
 //! logs are written. `Route` divides both further. B writes the segment too, before or after the
 //! commit, but its ack waits only for the commit. Under `os`, and with `RWF_DSYNC`, the ack follows
-//! A's write. With `remote.acks`, `produce/remote_acks.rs` holds it until the bucket has a copy.
+//! A's write. While the drive's bandwidth is the limit, B's appends take A's steps instead, at the
+//! moments that `partitions/journal/in_place.rs` chooses for all logs together.
+//! With `remote.acks`, `produce/remote_acks.rs` holds it until the bucket has a copy.
 //!
 //! A fetch goes from `requests/` through `fetch/locate.rs`, `fetch/source.rs` and `fetch/reply.rs`.
 //!
@@ -135,7 +137,7 @@ use work::{Offload, QUOTA_NS, WorkBudget};
 pub use config::ShardLimits;
 pub use config::{ColdReads, FetchConfig, Hello, ShardConfig};
 pub use connections::ShardListeners;
-pub use disk::{DriveSetup, workers_for_drives};
+pub use disk::{DriveMeter, DriveSetup, SharedSync, workers_for_drives};
 pub use partitions::JournalConfig;
 
 /// Receive buffers of idle connections may hold at most one part in this many of the buffer pool.
@@ -256,10 +258,9 @@ impl<I: Io> Shard<I> {
     /// The server, the simulators and the fuzzers all get their shards from here.
     fn new(mut io: I, setup: ShardSetup) -> Shard<I> {
         let ShardSetup { mut config, pool, limits, .. } = setup;
-        let syncfs_file = config
-            .syncfs_by
-            .as_ref()
-            .and_then(|path| open_for_syncfs(&mut BlockingFs::new(&mut io, pool.clone()), path));
+        let fs = &mut BlockingFs::new(&mut io, pool.clone());
+        let open = |drive: &DriveSetup| open_for_syncfs(fs, drive.syncfs_by.as_ref()?);
+        let syncfs_files: Vec<_> = setup.drives.iter().map(open).collect();
         // Idle connections must exhaust neither the engine nor the memory, or the shard could not
         // respond or even shut down.
         let by_memory = (pool.bytes_max() / IDLE_PART / CHUNK_BYTES_MIN).max(1);
@@ -285,7 +286,7 @@ impl<I: Io> Shard<I> {
         Shard {
             work: WorkBudget::new(QUOTA_NS),
             offload: Offload::default(),
-            disk: Disk::new(&setup.drives, syncfs_file, stop_flushes),
+            disk: Disk::new(&setup.drives, &syncfs_files, stop_flushes),
             metrics: MetricsRecorder::default(),
             snapshots: VecDeque::new(),
             connections: Connections::new(setup.listeners, config.connections_max, limits, &waker),

@@ -48,7 +48,7 @@ impl ShardBuilder {
             connections_max: 64,
             stop_timeout: Micros::from_ms(10_000),
             retention_interval: Micros::from_ms(300_000),
-            syncfs_by: None,
+            writes_on_workers: false,
             volatile_dirs: Vec::new(),
             files_max: 1000,
             hello: Hello {

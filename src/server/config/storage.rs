@@ -36,7 +36,6 @@ pub struct Storage {
     /// Another data directory commits in the other way than the first.
     has_mixed_commits: bool,
     grows_durably: bool,
-    flushes_together: bool,
     tries_syncfs: bool,
     shares_syncs: bool,
     /// The flags that ask for a method which this machine or another setting rules out.
@@ -57,7 +56,7 @@ impl Storage {
         }
         let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
         let commits = dirs.first().filter(|_| uses_journal);
-        let flushes_together = flush_method::may_flush_together(config.flush_method, dirs, kernel);
+        let shares_syncs = flush_method::may_syncfs(config.flush_method, dirs, kernel);
         Storage {
             direct,
             prealloc: prealloc::choose(config.prealloc, dirs, direct),
@@ -68,9 +67,8 @@ impl Storage {
                 .is_some_and(|dir| flush_method::flushes_commits(dir, measured)),
             has_mixed_commits: false,
             grows_durably: dirs.iter().all(|dir| flush_method::grows_durably(dir, kernel)),
-            flushes_together,
-            tries_syncfs: flushes_together && config.autotune.is_on(),
-            shares_syncs: flush_method::may_syncfs(config.flush_method, dirs, kernel),
+            tries_syncfs: shares_syncs && config.autotune.is_on(),
+            shares_syncs,
             ineffective: Default::default(),
         }
     }
@@ -85,10 +83,12 @@ impl Storage {
     ) -> Storage {
         let lacks_ring = engine == EngineKind::Syscall;
         let fetch_path = config.fetch_path.forced();
-        let is_send_zc = fetch_path == Some(SendPath::SendZc);
+        let sends_by_ring = matches!(fetch_path, Some(SendPath::SendZc | SendPath::RingSplice));
         let is_ring = config.write_path == WritePathFlag::Ring;
-        if lacks_ring && (is_send_zc || is_ring) {
-            tracing::warn!("--fetch-path send-zc and --write-path ring need the engine uring");
+        if lacks_ring && (sends_by_ring || is_ring) {
+            tracing::warn!(
+                "--fetch-path send-zc and ring-splice, and --write-path ring, need the engine uring"
+            );
         }
         let lacks_cache = self.direct && fetch_path.is_some_and(SendPath::uses_page_cache);
         let is_cached = cold_reads == ColdReads::Cached;
@@ -105,7 +105,7 @@ impl Storage {
             ("--io", config.io == IoFlag::Direct && !self.direct),
             ("--prealloc", !config.prealloc.is_met_by(self.prealloc)),
             ("--write-path", lacks_ring && is_ring),
-            ("--fetch-path", lacks_cache || lacks_ring && is_send_zc),
+            ("--fetch-path", lacks_cache || lacks_ring && sends_by_ring),
             ("--cold-reads", config.cold_reads == ColdReadsFlag::Dontcache && is_cached),
             ("--flush-method", !uses_method),
         ];
@@ -181,11 +181,6 @@ impl Storage {
         format!("appends: {io} I/O, made durable by {flush}{commit}, preallocation: {ahead}")
     }
 
-    /// Returns true if one `syncfs` may flush many logs.
-    pub fn flushes_together(&self) -> bool {
-        self.flushes_together
-    }
-
     /// Returns true if the shards measure `syncfs` against `fdatasync`, and use the faster.
     pub(crate) fn tries_syncfs(&self) -> bool {
         self.tries_syncfs
@@ -222,12 +217,12 @@ fn journal_config(config: &ServerConfig, dirs: &[DirFacts], is_direct: bool) -> 
         && kernel::limit(libc::RLIMIT_FSIZE).soft.is_none();
     // With `O_DIRECT`, write-through would put a second device write before each ack.
     let write_behind_logs = if is_direct { 0 } else { usual.write_behind_logs };
+    let is_auto = config.flush_method == FlushMethodFlag::Auto;
     JournalConfig {
         direct: dirs.iter().all(|dir| dir.direct.works),
         write_behind_logs: if may_defer { write_behind_logs } else { usize::MAX },
-        sole_writer_after: usual
-            .sole_writer_after
-            .filter(|_| config.flush_method == FlushMethodFlag::Auto),
+        sole_writer_after: usual.sole_writer_after.filter(|_| is_auto),
+        saves_bandwidth: is_auto,
         ..usual
     }
 }

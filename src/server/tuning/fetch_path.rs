@@ -21,6 +21,8 @@ pub enum FetchPathFlag {
     Sendfile,
     /// Like sendfile, with splice(2) through a 1 MiB pipe
     Splice,
+    /// Like splice, with io_uring's SPLICE on kernel workers (needs io_uring)
+    RingSplice,
 }
 
 impl FetchPathFlag {
@@ -32,6 +34,7 @@ impl FetchPathFlag {
             FetchPathFlag::SendZc => Some(SendPath::SendZc),
             FetchPathFlag::Sendfile => Some(SendPath::Sendfile),
             FetchPathFlag::Splice => Some(SendPath::Splice),
+            FetchPathFlag::RingSplice => Some(SendPath::RingSplice),
         }
     }
 

@@ -15,8 +15,8 @@ use crate::policy::route::Route;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FlushMethodFlag {
-    /// The journal on ext4 and XFS, while a shard appends to several partitions; otherwise
-    /// fdatasync
+    /// The journal on ext4 and XFS, while a shard appends to several partitions and the drive has
+    /// bandwidth to spare; otherwise fdatasync
     Auto,
     /// One fdatasync per partition with pending appends
     Fdatasync,
@@ -75,23 +75,13 @@ pub(crate) fn flushes_commits(dir: &DirFacts, measured: Option<FlushCosts>) -> b
     method.uses_fdatasync()
 }
 
-/// Returns true if one `syncfs` may flush many logs, which must all be on the same ext4.
+/// Returns true if a `syncfs`, with the `fdatasync` that the I/O layer adds, makes all of a
+/// directory durable.
 ///
 /// With an ext4 journal, `syncfs` ends with a commit or a device cache flush (`ext4_sync_fs`).
-/// Without one, it flushes the device before it writes the extent blocks (`sync_filesystem`). So
-/// the I/O layer follows each `syncfs` with an `fdatasync`, which flushes the device again whatever
-/// the file (`ext4_sync_file`).
-pub(crate) fn may_flush_together(
-    flag: FlushMethodFlag,
-    dirs: &[DirFacts],
-    kernel: Version,
-) -> bool {
-    let is_same = |dir: &DirFacts| dir.source == dirs[0].source && dir.has_journal.is_some();
-    may_syncfs(flag, dirs, kernel) && dirs.iter().all(is_same)
-}
-
-/// Returns true if a `syncfs`, with the `fdatasync` after it, makes all of a directory durable. On
-/// XFS the first forces the log, and the second flushes the device (`xfs_file_fsync`).
+/// Without one, it flushes the device before it writes the extent blocks (`sync_filesystem`), and
+/// on XFS it only forces the log. The `fdatasync` flushes the device again, whatever its file
+/// (`ext4_sync_file`, `xfs_file_fsync`).
 pub(crate) fn may_syncfs(flag: FlushMethodFlag, dirs: &[DirFacts], kernel: Version) -> bool {
     let is_known = |dir: &DirFacts| dir.has_journal.is_some() || dir.fs == "xfs";
     matches!(flag, FlushMethodFlag::Auto | FlushMethodFlag::Journal)

@@ -13,7 +13,8 @@ use crate::policy::prealloc::Prealloc;
 #[serde(rename_all = "lowercase")]
 pub enum PreallocFlag {
     /// Zero-fill where durable acks wait for flushes below 96 KiB outside the journal; otherwise
-    /// fallocate with O_DIRECT and none with buffered I/O
+    /// fallocate with O_DIRECT and none with buffered I/O. Always fallocate while the drive's
+    /// bandwidth is the limit
     Auto,
     /// No preallocation: every append extends the file
     None,

@@ -13,7 +13,7 @@ use crate::io::uring::WritePath;
 #[serde(rename_all = "lowercase")]
 pub enum WritePathFlag {
     /// io_uring if the file system needs no worker threads for that (XFS, btrfs), otherwise
-    /// pwritev2
+    /// pwritev2, which workers call if the server has several drives
     Auto,
     /// Always io_uring, even through its worker threads
     Ring,

@@ -280,7 +280,7 @@ fn no_power_cut_loses_a_record_whose_checkpoint_has_shared_a_syncfs() {
     const PARTITIONS: usize = 120;
     let options = Options {
         journal: Some(JournalConfig { file_bytes: 64 << 10, files_max: 8, ..tiny_journal(0) }),
-        syncfs_by: Some("/data/meta.properties".into()),
+        tries_syncfs: true,
         storage: on_ext4(Flags { io: Some(IoFlag::Direct), ..Flags::default() }),
         ..Options::default()
     };

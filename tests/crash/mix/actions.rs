@@ -52,6 +52,7 @@ const ACTIONS: &[(u64, Action)] = &[
     (1, wear::kill_dir),
     (1, |it, _| it.spawn_alone(Role::SlowDisk, disk::slow_down)),
     (4, pressure::hold_buffers),
+    (8, pressure::switch_routes),
     (2, disturb_store),
     (2, disturb_standby),
     (6, defaults::accept_losses),

@@ -52,8 +52,8 @@ use ringlog_engine::format::batch::scan;
 use ringlog_engine::format::checksum::crc32c;
 use ringlog_engine::io::host::kernel::Version;
 use ringlog_engine::io::sim::{Prng, World};
-use ringlog_engine::log::datadir::META;
 use ringlog_engine::shard::JournalConfig;
+use ringlog_engine::shard::SharedSync;
 use ringlog_kafka::stored::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use ringlog_wire::types::Micros;
 use tracing::{Level, info};
@@ -74,7 +74,9 @@ const SITUATIONS: &[&str] = &[
     "bad sectors outside segments",
     "changes of many topics",
     "changes of protocol",
+    "changes of route",
     "checkpoints during recovery",
+    "commits in place",
     "compacted commits",
     "crashes aimed at a syncfs",
     "crashes in a change of many topics",
@@ -389,7 +391,8 @@ impl Simulation {
         let storage = on_ext4_of(Version::new(6, minor), flags);
         let options = Options {
             journal,
-            syncfs_by: storage.flushes_together().then(|| Path::new(self.dirs[0]).join(META)),
+            tries_syncfs: storage.shares_syncs(),
+            shared_sync: self.pick(&[SharedSync::Syncfs, SharedSync::Fdatasyncs]),
             // A shard here has only a few logs, which the usual minimum keeps from `syncfs`.
             syncfs_min: self.pick(&[journal.map_or(Some(1), |_| None), Some(1), Some(1), Some(2)]),
             stop_syncfs_min: self.pick(&[None, Some(1), Some(1), Some(3)]),
@@ -436,6 +439,7 @@ impl Simulation {
     fn note_end(&mut self, server: &Server) {
         self.has_used_syncfs = server.counters().flushes_together > 0;
         self.scene.add("flushes by syncfs", server.counters().flushes_together);
+        self.scene.add("commits in place", server.counters().in_place_commits);
         pressure::count(&self.scene, server);
         if !server.offline.is_empty() {
             self.scene.ledger().plain_may_be_offline();
@@ -488,6 +492,7 @@ impl Simulation {
         let is_all_flushed = stopped.is_ok() && !self.has_disk_faults();
         self.tasks.kill(Role::PowerCut);
         self.tasks.kill(Role::Soloist);
+        self.tasks.kill(Role::RouteSwitch);
         self.count_downloaded_markers();
         self.world.faults(|faults| faults.forget_plans());
         self.world.faults(|faults| faults.set_dead_dir(None));

@@ -3,6 +3,7 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use ringlog_engine::io::buffers::CLASS_BYTES;
 use ringlog_engine::shard::ShardLimits;
@@ -92,6 +93,21 @@ pub fn hold_buffers(it: &mut Simulation, server: &mut Server) {
         let more = std::iter::from_fn(|| has_more().then(|| pool.window(CLASS_BYTES[0]))?);
         let _held: Vec<_> = more.collect();
         scene.network.sleep(Micros::from_ms(prng.below(ms_max))).await;
+    });
+}
+
+/// Tells each drive at random moments that its bandwidth is the limit, or no longer is.
+pub fn switch_routes(it: &mut Simulation, server: &mut Server) {
+    let meters: Vec<_> = server.drives.iter().map(|drive| Arc::clone(&drive.meter)).collect();
+    let us_max = it.pick(&[500, 5_000, 50_000]);
+    it.spawn_alone(Role::RouteSwitch, async move |scene: Rc<Scene>, mut prng| {
+        for _ in 0..=prng.below(40) {
+            let (drive, is_limited) = (prng.below(meters.len() as u64) as usize, prng.below(3) > 0);
+            scene.count_if(meters[drive].is_bandwidth_limited() != is_limited, "changes of route");
+            info!(drive, is_limited, "the bandwidth rule is overruled");
+            meters[drive].overrule(is_limited);
+            scene.network.sleep(Micros(prng.below(us_max))).await;
+        }
     });
 }
 

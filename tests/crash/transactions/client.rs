@@ -166,6 +166,8 @@ pub enum Role {
     BadSector,
     FullDisk,
     SlowDisk,
+    /// It changes the route of a drive's appends, again and again.
+    RouteSwitch,
     /// It holds buffers of a shard for a while.
     SlowReader,
     /// It waits for the moment of a crash.

@@ -125,8 +125,8 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Fixture>(fixture: B) {
     let bytes = pattern(700_000, 13);
     rig.write(file, 0, &bytes);
     let sendfile = |pos, len| Op::Sendfile { socket, file, pos, len };
-    let splice = |pos, len| Op::Splice { socket, file, pos, len };
-    for send in [&sendfile as &dyn Fn(u64, u32) -> Op, &splice] {
+    let splice = |is_on_ring| move |pos, len| Op::Splice { socket, file, pos, len, is_on_ring };
+    for send in [&sendfile as &dyn Fn(u64, u32) -> Op, &splice(false), &splice(true)] {
         let (mut pos, mut heard) = (1_000_u64, Vec::new());
         while pos < 600_000 {
             let (tag, _) = rig.start(send(pos, (600_000 - pos) as u32));
@@ -136,7 +136,10 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Fixture>(fixture: B) {
                 heard.extend(peer.recv());
                 rig.is_done(tag)
             });
-            let moved = bytes_of(rig.finish(tag).result.unwrap());
+            let moved = match rig.finish(tag).result {
+                Err(Errno::EAGAIN) => continue,
+                result => bytes_of(result.unwrap()),
+            };
             assert!(moved > 0);
             pos += moved as u64;
         }
@@ -147,13 +150,15 @@ pub fn files_are_sent_by_range_and_stop_at_their_end<B: Fixture>(fixture: B) {
         assert_eq!(bytes_of(rig.ok(send(5, 0))), 0);
     }
     let stale = ringlog_engine::io::FileId { slot: 99, generation: 0 };
-    assert_eq!(rig.errno(Op::Splice { socket, file: stale, pos: 0, len: 1 }), Errno::EBADF);
+    let of_stale = Op::Splice { socket, file: stale, pos: 0, len: 1, is_on_ring: false };
+    assert_eq!(rig.errno(of_stale), Errno::EBADF);
     // A transfer that is stuck completes once when its connection is shut down.
     let long = rig.create("long");
     (0..12).for_each(|part| rig.write(long, part << 20, &pattern(1 << 20, 3)));
     let mut last = None;
     for pos in 0..12 {
-        let (tag, _) = rig.start(Op::Splice { socket, file: long, pos: pos << 20, len: 1 << 20 });
+        let (file, pos, len, is_on_ring) = (long, pos << 20, 1 << 20, false);
+        let (tag, _) = rig.start(Op::Splice { socket, file, pos, len, is_on_ring });
         for _ in 0..20 {
             rig.turn();
         }

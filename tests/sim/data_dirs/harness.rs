@@ -61,7 +61,7 @@ impl Server {
     /// Starts a server whose shard has yet to recover its logs.
     pub fn spawn(world: &World, dirs: &[&str]) -> Result<Server, String> {
         let storage = on_ext4(Flags::default());
-        assert!(storage.flushes_together());
+        assert!(storage.shares_syncs());
         let options = Options { dirs: paths(dirs), storage, ..Options::default() };
         simulated::Server::spawn(world, &options).map(Server)
     }

@@ -183,6 +183,8 @@ fn compact(
     client.send_request(&ProduceRequest { handle, ack: AckLevel::Policy, batches });
     client.send_request(&RollRequest { handle });
     (0..500).for_each(|_| server.step().unwrap());
+    // The cleaner would give way to that append too.
+    world.advance(Micros::from_ms(2_000));
     let (flushes, began) = (Rc::new(Cell::new(0)), world.now());
     let (seen, _permit) = (Rc::clone(&flushes), prepare(&server.drives[0].budget, &world));
     world.observe_ops(move |op| {

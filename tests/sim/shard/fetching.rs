@@ -13,12 +13,13 @@ use ringlog_wire::types::{AckLevel, Micros};
 use super::harness::{Setup, SimShard, Wire, batch, partition_dir};
 use super::{SEED, ask, lens, part};
 
-pub const PATHS: [Option<SendPath>; 5] = [
+pub const PATHS: [Option<SendPath>; 6] = [
     None,
     Some(SendPath::Send),
     Some(SendPath::SendZc),
     Some(SendPath::Sendfile),
     Some(SendPath::Splice),
+    Some(SendPath::RingSplice),
 ];
 
 /// A shard with three partitions, each with batches from one byte to 200,000 bytes.
@@ -55,7 +56,9 @@ fn every_path_gives_the_same_replies_hot_and_cold() {
             }
             let counters = server.counters();
             assert_eq!(counters.fetch_bytes_cold > 0, !is_resident, "{path:?}");
-            let by_page = counters.fetch_bytes_sendfile + counters.fetch_bytes_splice;
+            let by_page = counters.fetch_bytes_sendfile
+                + counters.fetch_bytes_splice
+                + counters.fetch_bytes_ring_splice;
             let wants_pages = path.is_none_or(SendPath::uses_page_cache);
             assert_eq!(by_page > 0, wants_pages && is_resident, "{path:?}: only what is resident");
             let expected = expected.get_or_insert_with(|| bodies.clone());

@@ -22,7 +22,9 @@ use ringlog_engine::metadata::catalogue::{Catalogue, PartitionEntry, TopicEntry}
 use ringlog_engine::metrics::counters::Counters;
 use ringlog_engine::metrics::histograms::Stages;
 use ringlog_engine::shard::simulated::{ShardBuilder, SimulatedShard};
-use ringlog_engine::shard::{ColdReads, DriveSetup, FetchConfig, JournalConfig, ShardConfig};
+use ringlog_engine::shard::{
+    ColdReads, DriveMeter, DriveSetup, FetchConfig, JournalConfig, ShardConfig,
+};
 use ringlog_wire::protocol::api::{Message, Request, ResponseHeader, encode_request};
 use ringlog_wire::protocol::frame::{Frame, PREFIX};
 use ringlog_wire::protocol::produce::{ProduceResponse, request_head};
@@ -36,6 +38,7 @@ pub const ID: uuid::Uuid = uuid::Uuid::from_bytes([7; 16]);
 pub struct SimShard {
     pub pool: Pool,
     pub budget: Arc<DriveBudget>,
+    pub meter: Arc<DriveMeter>,
     pub world: World,
     pub shard: SimulatedShard,
     pub mail: ShardBox,
@@ -111,7 +114,6 @@ impl Setup {
             frame_bytes_max: self.frame_bytes_max,
             in_flight_max: self.in_flight_max,
             files_max: self.files_max,
-            syncfs_by: Some(partition_dir(0).join(ringlog_engine::log::METADATA_NAME)),
             ..ShardBuilder::config()
         }
     }
@@ -159,7 +161,10 @@ impl SimShard {
         builder.setup.downloads = setup.downloads.clone();
         builder.setup.listeners.security = setup.security.clone();
         let budget = DriveBudget::new(QUANTUM_BYTES);
-        builder.setup.drives = vec![DriveSetup { dirs: Vec::new(), budget: Arc::clone(&budget) }];
+        let syncfs_by = Some(partition_dir(0).join(ringlog_engine::log::METADATA_NAME));
+        let drive = DriveSetup { syncfs_by, ..DriveSetup::new(Vec::new(), Arc::clone(&budget)) };
+        let meter = Arc::clone(&drive.meter);
+        builder.setup.drives = vec![drive];
         if setup.shares_stop_flushes {
             world.write_file_durably(Path::new(DATA_DIR).join(META), "");
             builder.setup.stop_syncfs_dirs.push(DATA_DIR.into());
@@ -169,6 +174,7 @@ impl SimShard {
         let mut served = SimShard {
             pool,
             budget,
+            meter,
             world,
             shard,
             mail,

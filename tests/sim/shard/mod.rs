@@ -2,6 +2,7 @@
 //! slow or failing disk changes.
 
 mod aborted;
+mod bandwidth;
 mod bounds;
 mod busy_drive;
 mod cut_off;
@@ -61,7 +62,7 @@ fn lens(response: &Response) -> Vec<usize> {
     parsed.parts.iter().map(|part| part.bytes.len()).collect()
 }
 
-fn all_paths() -> [Setup; 5] {
+fn all_paths() -> [Setup; 6] {
     fetching::PATHS.map(|fetch_path| Setup { fetch_path, ..Setup::default() }.flush("group"))
 }
 

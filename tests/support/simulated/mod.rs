@@ -29,6 +29,7 @@ use ringlog_engine::io::probe::DirFacts;
 use ringlog_engine::io::sim::World;
 use ringlog_engine::messages::ToControl;
 use ringlog_engine::shard::JournalConfig;
+use ringlog_engine::shard::SharedSync;
 use ringlog_wire::protocol::api::Request;
 use ringlog_wire::types::Micros;
 
@@ -52,8 +53,9 @@ pub struct Options {
     pub journal: Option<JournalConfig>,
     /// The journal's commits are a write and an `fdatasync`.
     pub flushes_commits: bool,
-    /// With this file, the flushes of many logs may share a syncfs.
-    pub syncfs_by: Option<PathBuf>,
+    /// The flushes of many logs may share a syncfs.
+    pub tries_syncfs: bool,
+    pub shared_sync: SharedSync,
     /// Replaces the number of concurrent flushes from which a shard tries a syncfs.
     pub syncfs_min: Option<usize>,
     /// From this many on, the flushes of a shard's stop share a syncfs.
@@ -83,7 +85,8 @@ impl Default for Options {
             shards: 1,
             journal: None,
             flushes_commits: false,
-            syncfs_by: None,
+            tries_syncfs: false,
+            shared_sync: SharedSync::Syncfs,
             syncfs_min: None,
             stop_syncfs_min: None,
             storage: Storage::default(),
@@ -154,6 +157,7 @@ pub fn tiny_journal(write_behind_logs: usize) -> JournalConfig {
         write_behind_logs,
         checkpoint_interval: Micros::from_ms(100),
         sole_writer_after: None,
+        saves_bandwidth: true,
     }
 }
 

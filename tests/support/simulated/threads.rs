@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Once};
@@ -17,6 +18,7 @@ use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::drive_budget::{DriveBudget, DrivePermit, QUANTUM_BYTES};
 use ringlog_engine::io::sim::{Prng, SimIo, World};
+use ringlog_engine::log::datadir::META;
 use ringlog_engine::log::{Partition, Waiter};
 use ringlog_engine::messages::{
     CallReply, CompactionOrder, PartitionSpec, ReturnAddress, ShardBox, ToControl, ToDispatcher,
@@ -95,18 +97,20 @@ fn shard_config(id: u16, options: &Options) -> ShardConfig {
         files_max: options.limits.files_max,
         connections_max: 256,
         retention_interval: Micros::from_ms(100),
-        syncfs_by: options.syncfs_by.clone(),
         ..ShardBuilder::config()
     }
 }
 
 /// The shards share each budget, whose smallest window has two permits.
 fn drives(options: &Options) -> Vec<DriveSetup> {
-    let are_apart = options.limits.has_several_drives && options.syncfs_by.is_none();
-    let groups = options.dirs.chunks(if are_apart { 1 } else { usize::MAX });
-    groups
-        .map(|dirs| DriveSetup { dirs: dirs.to_vec(), budget: DriveBudget::new(QUANTUM_BYTES) })
-        .collect()
+    let groups =
+        options.dirs.chunks(if options.limits.has_several_drives { 1 } else { usize::MAX });
+    let setup = |dirs: &[PathBuf]| DriveSetup {
+        syncfs_by: options.tries_syncfs.then(|| dirs[0].join(META)),
+        shared_sync: options.shared_sync,
+        ..DriveSetup::new(dirs.to_vec(), DriveBudget::new(QUANTUM_BYTES))
+    };
+    groups.map(setup).collect()
 }
 
 /// Returns true if something panics in `work`, even if tokio catches that.

@@ -81,9 +81,10 @@ pub(crate) enum FileCall {
 pub(crate) struct WriteIovecs(Vec<libc::iovec>);
 
 impl WriteIovecs {
-    pub fn refilled(mut self, bufs: &BufList) -> WriteIovecs {
-        sys::gather(bufs, &mut self.0);
-        self
+    pub fn of(bufs: &BufList, spare: &mut Vec<WriteIovecs>) -> WriteIovecs {
+        let mut iovecs = spare.pop().unwrap_or_default();
+        sys::gather(bufs, &mut iovecs.0);
+        iovecs
     }
 }
 
@@ -123,9 +124,15 @@ pub(crate) enum CallOutput {
 }
 
 impl FileCall {
-    /// Builds the call for a file op other than a read, a write or a close.
-    pub fn of(op: &Op, files: &FileTable) -> Result<FileCall, Errno> {
+    /// Builds the call for a file op other than a read or a close. A write reuses `spare` iovecs.
+    pub fn of(op: &Op, files: &FileTable, spare: &mut Vec<WriteIovecs>) -> Result<FileCall, Errno> {
         Ok(match *op {
+            Op::Write { file, pos, ref bufs, how } => FileCall::Write {
+                fd: files.fd(file)?,
+                iovecs: WriteIovecs::of(bufs, spare),
+                pos,
+                how,
+            },
             Op::Open { ref path, how } => FileCall::Open { path: path.clone(), how },
             Op::Fdatasync { file } => FileCall::Fdatasync(files.fd(file)?),
             Op::SyncFs { file } => FileCall::SyncFs(files.fd(file)?),

@@ -58,16 +58,29 @@ impl PipePool {
 }
 
 impl SplicePipe {
-    fn read_end(&self) -> RawFd {
+    pub fn read_end(&self) -> RawFd {
         self.pipe.read_end.as_raw_fd()
     }
 
-    fn write_end(&self) -> RawFd {
+    pub fn write_end(&self) -> RawFd {
         self.pipe.write_end.as_raw_fd()
     }
 
-    fn fit(&self, len: u32) -> u32 {
+    pub fn fit(&self, len: u32) -> u32 {
         len.min(self.pipe.capacity)
+    }
+
+    pub fn buffered(&self) -> u32 {
+        self.buffered
+    }
+
+    pub fn sent(&self) -> u32 {
+        self.sent
+    }
+
+    /// Counts a splice that somebody else has made: into the empty pipe, or else out of it.
+    pub fn record(&mut self, bytes: u32) {
+        if self.buffered == 0 { self.buffered = bytes } else { self.record_sent(bytes) }
     }
 
     fn record_sent(&mut self, bytes: u32) {

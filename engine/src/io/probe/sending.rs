@@ -197,10 +197,13 @@ impl<I: Io> Trial<'_, '_, I> {
         while pos < u64::from(len) {
             let left = len - pos as u32;
             let op = match path {
-                SendPath::Splice => Op::Splice { socket, file, pos, len: left },
+                SendPath::Splice => Op::Splice { socket, file, pos, len: left, is_on_ring: false },
                 _ => Op::Sendfile { socket, file, pos, len: left },
             };
-            pos += u64::from(moved(&self.fs.run(op)?.0)?);
+            match self.fs.run(op) {
+                Err(Errno::EAGAIN) => {}
+                sent => pos += u64::from(moved(&sent?.0)?),
+            }
         }
         Ok(())
     }

@@ -176,14 +176,7 @@ impl SyscallIo {
     }
 
     fn start_call(&mut self, op: Op, tag: Tag) -> Token {
-        let call = match op {
-            Op::Write { file, pos, ref bufs, how } => self.files.fd(file).map(|fd| {
-                let iovecs = self.spare_iovecs.pop().unwrap_or_default().refilled(bufs);
-                FileCall::Write { fd, iovecs, pos, how }
-            }),
-            _ => FileCall::of(&op, &self.files),
-        };
-        let call = match call {
+        let call = match FileCall::of(&op, &self.files, &mut self.spare_iovecs) {
             Ok(call) => call,
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };

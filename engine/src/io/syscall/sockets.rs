@@ -65,7 +65,7 @@ impl SyscallIo {
                 let (to, from) = (self.files.held_fd(*socket), self.files.held_fd(*file));
                 sys::sendfile(to, from, *pos, *len).map(Outcome::Bytes)
             }
-            Op::Splice { socket, file, pos, len } => {
+            Op::Splice { socket, file, pos, len, .. } => {
                 let (to, from) = (self.files.held_fd(*socket), self.files.held_fd(*file));
                 let state = &mut self.sockets[socket.slot as usize];
                 let sent = match state.splice_pipe.take().or_else(|| self.pipes.take()) {
@@ -222,7 +222,10 @@ impl SyscallIo {
     fn on_writable(&mut self, file: FileId) {
         let slot = file.slot as usize;
         let Some(token) = self.sockets[slot].writer.take() else { return };
-        if !self.retry(token) {
+        let reads_file = self.pending.get(token).is_some_and(|it| it.op.source().is_some());
+        if reads_file && self.sockets[slot].splice_pipe.is_none() {
+            self.end_parked(token, Err(Errno::EAGAIN));
+        } else if !self.retry(token) {
             self.sockets[slot].writer = Some(token);
             self.sockets[slot].writable = false;
         }

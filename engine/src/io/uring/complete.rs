@@ -55,7 +55,21 @@ impl UringIo {
         // The token is stale if the op has already completed.
         let Some(slot) = self.slots.get_mut(token) else { return };
         match (&slot.op, result) {
-            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.continue_file_send(token),
+            (Op::Sendfile { .. } | Op::Splice { .. }, _) => match (&slot.state, result) {
+                (OpState::RingSplice { .. }, _) => self.continue_ring_splice(token, result),
+                (OpState::SplicePipe(_), Ok(_)) => self.continue_file_send(token),
+                (_, Err(Errno(libc::ENOMEM))) if !slot.cancelled && slot.tries < TRIES_MAX => {
+                    slot.tries += 1;
+                    self.resubmit(token);
+                }
+                _ => self.end(token, result.and(Err(Errno::EAGAIN))),
+            },
+            (
+                &Op::Write { file, .. },
+                Err(Errno::EAGAIN | Errno::EINVAL | Errno(libc::EOPNOTSUPP)),
+            ) if self.has_several_drives && !self.files.is_held_direct(file) => {
+                self.punt_write(token);
+            }
             (&Op::ReadOnce { file, .. }, Err(Errno(libc::EOPNOTSUPP)))
                 if matches!(slot.state, OpState::DontCache) =>
             {
@@ -114,7 +128,7 @@ impl UringIo {
                 return result.map(|_| Outcome::Stat(entries::stat_of(&buffer)));
             }
             OpState::Closing(raw) => return closed(raw, result),
-            OpState::SplicePipe(splice_pipe) => {
+            OpState::SplicePipe(splice_pipe) | OpState::RingSplice { pipe: splice_pipe, .. } => {
                 let sent = result.or_else(|errno| splice_pipe.result_after(errno));
                 self.pipes.put(splice_pipe);
                 return sent.map(Outcome::Bytes);
@@ -213,11 +227,7 @@ fn is_retried(op: &Op, errno: Errno) -> bool {
             errno,
             Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM | libc::EOPNOTSUPP | libc::ENOBUFS)
         ),
-        Op::Read { .. }
-        | Op::ReadOnce { .. }
-        | Op::Write { .. }
-        | Op::Sendfile { .. }
-        | Op::Splice { .. } => errno == Errno(libc::ENOMEM),
+        Op::Read { .. } | Op::ReadOnce { .. } | Op::Write { .. } => errno == Errno(libc::ENOMEM),
         _ => false,
     }
 }

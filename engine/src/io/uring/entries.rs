@@ -31,6 +31,12 @@ pub(super) enum OpState {
     OnWorker,
     /// The pipe of a splice.
     SplicePipe(SplicePipe),
+    /// The pipe of a splice on the ring, which moves bytes unless it `is_polling` its socket.
+    RingSplice {
+        pipe: SplicePipe,
+        file: RawFd,
+        is_polling: bool,
+    },
 }
 
 /// The iovecs and msghdr of a vectored op. They are recycled to avoid allocations.
@@ -133,8 +139,14 @@ pub(super) fn send_zc(op: &Op, state: &OpState, target: SqeFile) -> squeue::Entr
     on!(target, |fd| opcode::SendZc::new(fd, at, len).flags(flags).build())
 }
 
-/// Builds the SQE for an op on an open file. For sendfile and splice, that is a POLLOUT poll.
-pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> squeue::Entry {
+/// Builds the SQE for an op on an open file. For sendfile(2) and splice(2), that is a POLLOUT poll.
+/// A write gets `write_flags` beside its own.
+pub(super) fn on_file(
+    op: &mut Op,
+    state: &mut OpState,
+    target: SqeFile,
+    write_flags: i32,
+) -> squeue::Entry {
     match (op, state) {
         (Op::Accept { .. }, OpState::PeerAddress(peer)) => {
             let address: *mut libc::sockaddr_storage = &mut peer.storage;
@@ -159,6 +171,16 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
             let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::send_flags(*more));
             on!(target, |fd| opcode::Send::new(fd, at, len).flags(flags).build())
         }
+        (Op::Splice { pos, len, .. }, OpState::RingSplice { pipe, file, is_polling: false }) => {
+            let (from, to) = (types::Fd(pipe.read_end()), types::Fd(pipe.write_end()));
+            match pipe.buffered() {
+                0 => opcode::Splice::new(types::Fd(*file), *pos as i64, to, -1, pipe.fit(*len))
+                    .build(),
+                len => on!(target, |fd| opcode::Splice::new(from, -1, fd, -1, len)
+                    .flags(libc::SPLICE_F_NONBLOCK)
+                    .build()),
+            }
+        }
         (Op::Sendfile { .. } | Op::Splice { .. }, _) => {
             on!(target, |fd| opcode::PollAdd::new(fd, libc::POLLOUT as u32).build())
         }
@@ -170,13 +192,14 @@ pub(super) fn on_file(op: &mut Op, state: &mut OpState, target: SqeFile) -> sque
         }
         (Op::Write { pos, how, .. }, OpState::Iovecs(vector)) => {
             let (at, count) = (vector.0.iovecs.as_ptr(), vector.0.iovecs.len() as u32);
-            let flags = sys::write_flags(*how);
+            let flags = sys::write_flags(*how) | write_flags;
             let entry = |entry: opcode::Writev| entry.offset(*pos).rw_flags(flags).build();
             on!(target, |fd| entry(opcode::Writev::new(fd, at, count)))
         }
         (Op::Write { pos, bufs, how, .. }, _) => {
             let only = bufs.remaining().next().expect("empty writes complete in submit");
-            let (at, len, flags) = (only.as_ptr(), len_of(only.len()), sys::write_flags(*how));
+            let (at, len) = (only.as_ptr(), len_of(only.len()));
+            let flags = sys::write_flags(*how) | write_flags;
             on!(target, |fd| opcode::Write::new(fd, at, len).offset(*pos).rw_flags(flags).build())
         }
         (Op::Allocate { pos, len, .. }, _) => {

@@ -31,11 +31,11 @@ use io_uring::{opcode, squeue, types};
 use super::Io;
 use super::buffers::Window;
 use super::driver::{
-    FdKind, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake, Workers, residency,
+    FdKind, FileTable, Inflight, PipePool, ResidencyCheck, Timers, Wake, Workers, WriteIovecs,
+    residency,
 };
 use super::op::{
     Completion, Errno, FileId, IoCounters, Op, Outcome, QueueFull, Tag, Token, Wait, Waker,
-    WriteHow,
 };
 use super::sys;
 use crate::types::{Micros, WallMs};
@@ -67,6 +67,8 @@ pub struct UringOptions {
     /// also limits the threads for blocking ops without an opcode, unless it is below 8.
     pub iowq_max: [u32; 2],
     pub write_path: WritePath,
+    /// Keeps work out of io-wq that would let one drive hold up another: see `worker_calls`.
+    pub has_several_drives: bool,
     /// Maximum bytes pinned by zero-copy sends. Beyond it, sends copy.
     pub pinned_bytes_max: usize,
     /// Maximum number of splice pipes, two descriptors each. Beyond it, splices use sendfile(2).
@@ -80,6 +82,7 @@ impl Default for UringOptions {
             fixed_files_max: 16384,
             iowq_max: [8, 4],
             write_path: WritePath::Direct,
+            has_several_drives: false,
             pinned_bytes_max: 64 << 20,
             pipes_max: 8,
         }
@@ -131,6 +134,8 @@ pub struct UringIo {
     /// Runs slow calls without an opcode. Dropped before the files it uses.
     workers: Workers,
     worker_calls: usize,
+    spare_iovecs: Vec<WriteIovecs>,
+    has_several_drives: bool,
     files: FileTable,
     /// Per slot of `files`, whether the file is registered as a fixed file.
     fixed: Vec<bool>,
@@ -191,6 +196,8 @@ impl UringIo {
             ring,
             workers: Workers::new(options.iowq_max[0].max(8) as usize, Arc::clone(&wake)),
             worker_calls: 0,
+            spare_iovecs: Vec::new(),
+            has_several_drives: options.has_several_drives,
             files: FileTable::new(),
             fixed: Vec::new(),
             slots: Inflight::new(ops_max),
@@ -356,7 +363,9 @@ impl UringIo {
             Err(errno) => return self.complete_now(op, tag, Err(errno)),
         };
         let entry = match file {
-            Some(file) => entries::on_file(&mut op, &mut state, self.target(file)),
+            Some(file) => {
+                entries::on_file(&mut op, &mut state, self.target(file), self.write_flags(file))
+            }
             None => entries::on_path(&op, &mut state),
         };
         self.counters.punted += u64::from(entries::is_punted(&op));
@@ -396,18 +405,13 @@ impl UringIo {
     /// Resubmits the SQE of an op that is still in its slot.
     fn resubmit(&mut self, token: Token) {
         let slot = self.slots.get(token).expect("resubmit of an op in flight");
-        let target = slot.op.file().map(|file| self.target(file));
+        let target = slot.op.file().map(|file| (self.target(file), self.write_flags(file)));
         let slot = self.slots.get_mut(token).expect("found above");
         let entry = match target {
-            Some(target) => entries::on_file(&mut slot.op, &mut slot.state, target),
+            Some((target, flags)) => entries::on_file(&mut slot.op, &mut slot.state, target, flags),
             None => entries::on_path(&slot.op, &mut slot.state),
         };
         self.push(entry.user_data(token.0));
-    }
-
-    /// True if the write runs as pwritev2(2) on this thread.
-    fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
-        self.write_path == WritePath::Direct && self.files.is_buffered_write(file, how)
     }
 
     fn cancel(&mut self, op: Op, tag: Tag, token: Token) -> Token {
@@ -494,7 +498,9 @@ impl Io for UringIo {
             }
             Op::Cancel { token } => self.cancel(op, tag, token),
             _ => match entries::opcode_of(&op) {
-                Some(code) if self.ring.supports(code) => self.start_entry(op, tag),
+                Some(code) if self.ring.supports(code) && !self.avoids_ring(&op) => {
+                    self.start_entry(op, tag)
+                }
                 _ => self.start_call(op, tag),
             },
         })

@@ -9,9 +9,9 @@
 
 use io_uring::squeue;
 
-use super::UringIo;
 use super::entries::{self, OpState};
-use crate::io::op::{Errno, FileId, Op, Tag, Token};
+use super::{UringIo, WritePath};
+use crate::io::op::{Errno, FileId, Op, Tag, Token, WriteHow};
 use crate::io::sys;
 
 impl UringIo {
@@ -36,6 +36,11 @@ impl UringIo {
         while let Some(entry) = self.receives.pop_front() {
             self.push(entry);
         }
+    }
+
+    /// True if the write runs as pwritev2(2) on this thread.
+    pub(super) fn writes_directly(&self, file: FileId, how: WriteHow) -> bool {
+        self.write_path == WritePath::Direct && self.files.is_buffered_write(file, how)
     }
 
     /// Defers a buffered write to the end of the iteration, and holds its file open.

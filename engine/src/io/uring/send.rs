@@ -163,8 +163,7 @@ impl UringIo {
         }
     }
 
-    /// Starts a sendfile or splice as system calls, with a POLLOUT SQE while the socket is full.
-    /// IORING_OP_SPLICE is slower, because it always runs on an io-wq worker.
+    /// Starts a sendfile or splice, with a POLLOUT SQE while the socket is full.
     pub(super) fn start_file_send(&mut self, op: Op, tag: Tag) -> Token {
         let (Op::Sendfile { socket, file, .. } | Op::Splice { socket, file, .. }) = op else {
             unreachable!("only ops that send a file")
@@ -173,22 +172,59 @@ impl UringIo {
             return self.complete_now(op, tag, Err(errno));
         }
         let state = match op {
-            Op::Splice { len: 1.., .. } => {
-                self.pipes.take().map_or(OpState::None, OpState::SplicePipe)
-            }
+            Op::Splice { len: 1.., is_on_ring, .. } => match self.pipes.take() {
+                Some(pipe) if is_on_ring => {
+                    OpState::RingSplice { pipe, file: self.files.held_fd(file), is_polling: false }
+                }
+                pipe => pipe.map_or(OpState::None, OpState::SplicePipe),
+            },
             _ => OpState::None,
         };
         self.files.hold(socket);
         self.files.hold(file);
+        let is_on_ring = matches!(state, OpState::RingSplice { .. });
         let token = self.insert(op, tag, state);
-        self.continue_file_send(token);
+        if is_on_ring {
+            self.counters.punted += 1;
+            self.resubmit(token);
+        } else {
+            self.continue_file_send(token);
+        }
         token
+    }
+
+    /// Takes the result of one SQE of a splice on the ring, and submits the next.
+    pub(super) fn continue_ring_splice(&mut self, token: Token, result: Result<u32, Errno>) {
+        let slot = self.slots.get_mut(token).expect("checked by the caller");
+        let OpState::RingSplice { pipe, is_polling, .. } = &mut slot.state else {
+            unreachable!("checked by the caller")
+        };
+        let ended = match result {
+            Ok(_) if std::mem::take(is_polling) => None,
+            Ok(0) if pipe.buffered() > 0 => Some(Err(Errno(libc::EPIPE))),
+            Ok(bytes) => {
+                pipe.record(bytes);
+                (pipe.buffered() == 0).then(|| Ok(pipe.sent()))
+            }
+            Err(errno) if errno.is_transient() && pipe.buffered() > 0 => {
+                *is_polling = true;
+                None
+            }
+            Err(errno) => Some(Err(errno)),
+        };
+        match ended.or(slot.cancelled.then_some(Err(Errno::ECANCELED))) {
+            Some(result) => self.end(token, result),
+            None => {
+                self.counters.punted += u64::from(!*is_polling);
+                self.resubmit(token);
+            }
+        }
     }
 
     /// Sends until the socket is full: through the op's pipe, or with sendfile(2) if it has none.
     pub(super) fn continue_file_send(&mut self, token: Token) {
         let slot = self.slots.get_mut(token).expect("checked by the caller");
-        let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len }) =
+        let (Op::Sendfile { socket, file, pos, len } | Op::Splice { socket, file, pos, len, .. }) =
             slot.op
         else {
             unreachable!("only ops that send a file")

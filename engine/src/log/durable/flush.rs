@@ -3,20 +3,26 @@
 use std::path::Path;
 
 use super::Durable;
+use super::progress::Progress;
 use crate::io::{Errno, Op, Outcome};
 use crate::log::context::Context;
 use crate::log::error::Failure;
+use crate::log::journal_tail::JournalMode;
 use crate::log::op_sink::Task;
 use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
 use crate::policy::flush::{FlushDecision, FlushState, decide};
+use crate::policy::route::{GATHERED_WRITE_BACK_BYTES, Route};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
 /// Larger flushes are never delayed. Their duration depends on their size, so sharing one saves
 /// little, and the device would idle during the delay.
 const DELAYED_BYTES_MAX: u64 = 512 << 10;
+/// Write-back starts for about this many journaled bytes at a time. A checkpoint that found many
+/// dirty megabytes would stall the journal's commits behind them.
+const WRITE_BACK_BYTES: u64 = 256 << 10;
 
 impl Durable {
     /// Submits the flushes that are due. `wanted` is the offset up to which acks await a flush.
@@ -29,8 +35,10 @@ impl Durable {
     ) {
         let is_asked = cx.is_closing() || self.old_policy.is_some();
         let is_group_without_linger = cx.policy.linger() == Some(Micros(0));
-        let may_delay =
-            is_group_without_linger && !is_asked && rate.flush_bytes() < DELAYED_BYTES_MAX;
+        let is_gathered = self.is_flushing_gathered();
+        let may_delay = is_group_without_linger
+            && !(is_asked || is_gathered)
+            && rate.flush_bytes() < DELAYED_BYTES_MAX;
         let is_in_place = is_asked || self.awaits_flush_in_place();
         let wanted = if self.awaits_write_back() && self.write_back_until <= self.written() {
             wanted.max(Some(self.write_back_until))
@@ -50,7 +58,8 @@ impl Durable {
             if !is_in_place && !is_checkpoint && !has_to_end {
                 continue;
             }
-            let state = flush_state(segment, is_asked || is_checkpoint, wanted, cx.now);
+            let is_due = is_asked || is_checkpoint || is_gathered;
+            let state = flush_state(segment, is_due, wanted, cx.now);
             let is_written = segment.progress().written() == segment.progress().staged();
             match decide(cx.policy, &state, cx.now) {
                 FlushDecision::No => {}
@@ -64,13 +73,12 @@ impl Durable {
                     cx.wake.at(time);
                 }
                 FlushDecision::Now => {
-                    if is_in_place {
-                        let progress = segment.progress();
+                    let progress = segment.progress();
+                    if is_in_place && !is_gathered {
                         self.commit_delay.flush_begins(cx.now);
-                        rate.note_flush(
-                            progress.written().pos.saturating_sub(progress.durable().pos),
-                        );
+                        rate.note_flush(progress.volatile_bytes());
                     }
+                    count_flush(progress, is_in_place, cx);
                     segment.progress_mut().begin_flush();
                     cx.out.push(Task::Flush(number), Op::Fdatasync { file });
                     self.flushes += 1;
@@ -79,13 +87,26 @@ impl Durable {
         }
     }
 
-    /// Starts write-back of the active segment's journaled bytes, once there are `bytes_min`.
-    pub fn plan_write_back(&self, segments: &mut Segments, bytes_min: u64, cx: &mut Context<'_>) {
+    /// Starts write-back of the active segment's journaled or gathered bytes, once it has enough.
+    pub fn plan_write_back(
+        &self,
+        segments: &mut Segments,
+        route: Route,
+        mode: JournalMode,
+        cx: &mut Context<'_>,
+    ) {
+        let bytes_min = match route {
+            Route::Gathered => GATHERED_WRITE_BACK_BYTES,
+            _ if self.flushed < self.journaled => mode.staggered(WRITE_BACK_BYTES),
+            _ => return,
+        };
         let segment = segments.active_mut();
-        let is_journaled = self.flushed < self.journaled && !self.awaits_flush_in_place();
-        let Some(file) = segment.open_file().filter(|_| is_journaled) else { return };
+        let Some(file) = segment.open_file().filter(|_| !self.awaits_flush_in_place()) else {
+            return;
+        };
         if let Some(range) = segment.progress_mut().begin_write_back(bytes_min) {
             let (pos, len) = (range.start, range.end - range.start);
+            cx.out.transfers.segment_bytes += len;
             cx.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
         }
     }
@@ -114,6 +135,17 @@ impl Durable {
             Err(errno) => return Err(Failure::Fatal { segment: number, pos: until.pos, errno }),
         }
         Ok(())
+    }
+}
+
+fn count_flush(progress: &Progress, is_in_place: bool, cx: &mut Context<'_>) {
+    let transfers = &mut cx.out.transfers;
+    if is_in_place {
+        transfers.in_place_bytes += progress.volatile_bytes();
+        transfers.flushes += 1;
+    }
+    if !cx.config.direct {
+        transfers.segment_bytes += progress.dirty_bytes();
     }
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Durable {
     journaled: Offset,
     /// Records before this offset do not wait for the journal: the flush policy applies to them.
     in_place_until: Offset,
+    /// The shard has chosen the moment to flush the records before this offset.
+    gathered_until: Offset,
     /// The journal waits until the records before this offset are flushed.
     checkpoint_until: Offset,
     /// The records before this offset are flushed once they are written, although no ack waits.
@@ -57,6 +59,7 @@ impl Durable {
             flushed: end.end,
             journaled: end.end,
             in_place_until: end.end,
+            gathered_until: end.end,
             checkpoint_until: end.end,
             write_back_until: end.end,
             old_policy: None,
@@ -98,6 +101,15 @@ impl Durable {
 
     pub fn flush_in_place(&mut self) {
         self.in_place_until = self.marks.staged();
+    }
+
+    /// Like [`Durable::flush_in_place`], for the records before `end` and without a delay.
+    pub fn flush_gathered(&mut self, end: Offset) {
+        (self.in_place_until, self.gathered_until) = (self.in_place_until.max(end), end);
+    }
+
+    pub fn is_flushing_gathered(&self) -> bool {
+        self.flushed < self.gathered_until
     }
 
     #[inline]

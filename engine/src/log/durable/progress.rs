@@ -163,6 +163,16 @@ impl Progress {
         })
     }
 
+    /// The written bytes that a power failure could lose.
+    pub(super) fn volatile_bytes(&self) -> u64 {
+        self.written.pos.saturating_sub(self.durable().pos)
+    }
+
+    /// The written bytes whose write-back has not started.
+    pub(super) fn dirty_bytes(&self) -> u64 {
+        self.written.pos.saturating_sub(self.written_back.max(self.flushed.pos))
+    }
+
     pub(super) fn begin_flush(&mut self) {
         self.written_back = self.written.pos;
         let covers_size = self.is_size_unflushed;

@@ -18,13 +18,15 @@ pub(crate) struct RouteCounts {
     pub dsync: u64,
     pub write_through: u64,
     pub write_behind: u64,
+    pub gathered: u64,
     /// The appends that wait for a commit now. They may still end up in place.
     pub undecided: u64,
 }
 
 impl RouteCounts {
     pub fn in_place(&self, appends: u64) -> u64 {
-        appends - self.dsync - self.write_through - self.write_behind - self.undecided
+        let committed = self.write_through + self.write_behind + self.gathered;
+        appends - self.dsync - committed - self.undecided
     }
 }
 
@@ -38,8 +40,17 @@ impl Partition {
     #[inline]
     pub(crate) fn set_journal(&mut self, mode: Option<JournalMode>) {
         let load = mode.map(|mode| JournalLoad { shard: mode.load, is_large: false });
-        self.small_route = route(self.common.config.flush, self.common.config.flush_method, load);
-        self.journal = mode.filter(|_| self.small_route.is_journaled());
+        let next = route(self.common.config.flush, self.common.config.flush_method, load);
+        // Gathered appends may be too many for a journal entry.
+        if self.small_route == Route::Gathered && next != Route::Gathered {
+            self.flush_in_place();
+        }
+        (self.small_route, self.journal) = (next, mode.filter(|_| next.awaits_commit()));
+    }
+
+    #[inline]
+    pub(crate) fn set_bandwidth_limited(&mut self, is_limited: bool) {
+        self.is_bandwidth_limited = is_limited;
     }
 
     /// The journal's mode, if it is safe for appends to go through the journal now.
@@ -89,8 +100,8 @@ impl Partition {
     #[inline(always)]
     pub(super) fn take_route(&mut self, append: StagedAppend, now: Micros) {
         let route = self.route_for(|| self.tail.waiting_bytes() + append.bytes.len() as u64);
-        if route.is_journaled() {
-            let pool = (route == Route::WriteBehind).then_some(&self.common.pool);
+        if route.awaits_commit() {
+            let pool = (route != Route::WriteThrough).then_some(&self.common.pool);
             self.tail.push(append, pool, now);
             self.common.wake.for_tail();
         } else {
@@ -105,7 +116,7 @@ impl Partition {
     #[inline(always)]
     fn is_gathering(&self) -> bool {
         self.journal.is_some_and(|mode| self.tail.is_gathering(mode, self.common.config.direct))
-            && self.route() == Route::WriteBehind
+            && matches!(self.route(), Route::WriteBehind | Route::Gathered)
     }
 
     /// Leaves everything staged so far to an `fdatasync` of its segment.
@@ -162,7 +173,7 @@ impl Partition {
             return;
         }
         let route = self.route();
-        let Some(mode) = self.journal.filter(|_| route.is_journaled()) else {
+        let Some(mode) = self.journal.filter(|_| route.awaits_commit()) else {
             self.tail.bypass(&mut self.write);
             return self.durable.flush_in_place();
         };
@@ -184,6 +195,33 @@ impl Partition {
             && !self.durable.awaits_flush_in_place()
             && active.open_file().is_some();
         self.tail.offer(active.base(), active.progress().written().pos, route).filter(|_| is_ready)
+    }
+
+    /// The bytes that wait for a commit in place.
+    #[inline]
+    pub(crate) fn gathered_bytes(&self) -> u64 {
+        if self.small_route == Route::Gathered { self.tail.waiting_bytes() } else { 0 }
+    }
+
+    /// Flushes the gathered appends that are written. The others wait for the next commit.
+    pub(crate) fn flush_gathered(&mut self) {
+        if !self.health.is_poisoned() {
+            let (waiting, end) = (self.tail.waiting_appends(), self.tail.written());
+            self.tail.trim(end);
+            self.routes.gathered += waiting - self.tail.waiting_appends();
+            self.durable.flush_gathered(end);
+            self.common.wake.soon();
+        }
+    }
+
+    /// Returns true while records before `end` are being written. A log that has met an error is
+    /// left to its own retries, and may have given these offsets to appends that still gather.
+    pub(crate) fn is_writing(&self, end: Offset) -> bool {
+        self.tail.written() < end && !self.write.is_idle() && self.health.is_healthy()
+    }
+
+    pub(crate) fn is_flushing_gathered(&self) -> bool {
+        self.durable.is_flushing_gathered() && self.health.is_healthy()
     }
 
     /// The bytes that are not durable yet, if appends like them may go through the journal.

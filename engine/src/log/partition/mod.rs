@@ -52,10 +52,6 @@ use crate::policy::prealloc::Prealloc;
 use crate::policy::route::Route;
 use crate::types::{Micros, Offset};
 
-/// Write-back starts for about this many bytes at a time. A checkpoint that found many dirty
-/// megabytes would stall the journal's commits behind them.
-const WRITE_BACK_BYTES: u64 = 256 << 10;
-
 /// State shared by the parts of a log: directory, config, buffer pool, wake-up time.
 struct Common {
     dir: PathBuf,
@@ -89,7 +85,9 @@ pub struct Partition {
     recovery_point_min: Offset,
     segments: Segments,
     producers: Producers,
-    /// `None` unless `small_route` leads through the shard's journal.
+    /// The drive has no time for zero-fill.
+    is_bandwidth_limited: bool,
+    /// `None` unless `small_route` waits for a commit of the shard.
     journal: Option<JournalMode>,
     small_route: Route,
     tail: JournalTail,
@@ -145,6 +143,7 @@ impl Partition {
             recovery_point_min: point.min(Offset::new(end.end.get() - 1)).unwrap_or(Offset::ZERO),
             leader_epoch: found.leader_epoch,
             active_at_open: active.base(),
+            is_bandwidth_limited: false,
             journal: None,
             small_route: Route::InPlace,
             tail: JournalTail::new(end.end),
@@ -228,7 +227,7 @@ impl Partition {
             prealloc.plan(segments, cx);
             durable.plan_flushes(segments, acks.wanted(), prealloc.rate(), cx);
             if let Some(mode) = self.journal.filter(|_| !cx.config.direct) {
-                durable.plan_write_back(segments, mode.staggered(WRITE_BACK_BYTES), cx);
+                durable.plan_write_back(segments, self.small_route, mode, cx);
             }
             self.seal.plan(segments, producers, cx);
             if may_change_closed {
@@ -244,9 +243,12 @@ impl Partition {
     }
 
     /// Zero-fill preallocation speeds up small flushes, so `auto` omits it if the journal replaces
-    /// those.
+    /// those. If the drive's bandwidth is the limit, `fallocate` spares each flush some metadata.
     fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
         let config = &self.common.config;
+        if self.is_bandwidth_limited && matches!(config.prealloc, Prealloc::Auto { .. }) {
+            return Prealloc::Fallocate;
+        }
         let is_journaled = self.journal.is_some();
         let flush_bytes = if is_journaled { u64::MAX } else { self.prealloc.flush_bytes() };
         config.prealloc.under(policy, config.direct, flush_bytes)

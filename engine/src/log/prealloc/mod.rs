@@ -149,6 +149,7 @@ impl Preallocation {
             }
             (None, Some(range)) => {
                 let (pos, bufs) = (range.start, cx.pool.zeros_of(range.end - range.start));
+                cx.out.transfers.zero_bytes += range.end - range.start;
                 (range, Op::Write { file, pos, bufs, how: WriteHow::Ahead })
             }
             (None, None) => return,

@@ -366,6 +366,13 @@ impl Writer {
             stalls: 0,
         };
         self.next_number = self.next_number.wrapping_add(1);
+        if how == WriteHow::Durable {
+            out.transfers.in_place_bytes += reach - pos;
+            out.transfers.flushes += 1;
+        }
+        if how == WriteHow::Durable || self.blocks.is_some() {
+            out.transfers.segment_bytes += reach - pos;
+        }
         out.push(Task::Write(write.number), Op::Write { file, pos, bufs, how });
         self.pending.push_back(write);
     }

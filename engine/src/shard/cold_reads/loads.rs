@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::io::buffers::{DIRECT_BLOCK, DIRECT_CHUNK_BYTES, HUGE_PAGE_BYTES};
-use crate::io::buffers::{Pool, SharedSlice, Window, blocks_around};
+use crate::io::buffers::{SharedSlice, Window, blocks_around};
 use crate::io::{Completion, Errno, FileId, Io, Op, Outcome};
 use crate::log::{LoadCheck, SharedFile};
 use crate::shard::context::Context;
@@ -23,9 +23,15 @@ use crate::types::Handle;
 /// The largest single read into a response, so that fetches share the budget fairly.
 pub(in crate::shard) const STEP_BYTES: u32 = 1 << 20;
 
-/// Loads end at multiples of this size, so that most fill a pool chunk or a large folio.
-pub(in crate::shard) fn load_bytes_max(file: &SharedFile) -> u64 {
-    (if file.is_direct() { DIRECT_CHUNK_BYTES } else { HUGE_PAGE_BYTES }) as u64
+/// Loads end at multiples of this size, so that most fill a pool chunk or a large folio, unless
+/// that would hold up the appends of a slow drive.
+pub(in crate::shard) fn load_bytes_max<I: Io>(
+    cx: &Context<'_, I>,
+    drive: usize,
+    file: &SharedFile,
+) -> u64 {
+    let whole = if file.is_direct() { DIRECT_CHUNK_BYTES } else { HUGE_PAGE_BYTES };
+    cx.disk.read_bytes_max(drive, cx.events.now()).min(whole as u64)
 }
 
 /// The bytes of a [`RangePart::Missing`] that are to be loaded.
@@ -167,7 +173,7 @@ impl DiskReads {
         let fits = cx.disk.admit_read(drive, size, cx.events.now(), cx.metrics);
         let queue = self.queue(drive);
         if fits {
-            cx.disk.cold_reads(drive).take(bytes);
+            cx.disk.cold_reads(drive).take(size, cx.events.now());
         } else {
             queue.awaited.push_back(Queued::Fetch(fetch, bytes));
         }
@@ -193,8 +199,14 @@ impl DiskReads {
     }
 
     /// Splits a range into its cached, loading and missing parts. The page cache is not consulted.
-    pub fn parts(&self, pool: &Pool, file: &SharedFile, mut range: Range<u64>) -> Vec<RangePart> {
-        let mut parts = Vec::new();
+    pub fn parts<I: Io>(
+        &self,
+        cx: &Context<'_, I>,
+        drive: usize,
+        file: &SharedFile,
+        mut range: Range<u64>,
+    ) -> Vec<RangePart> {
+        let (mut parts, pool, bytes_max) = (Vec::new(), cx.pool, load_bytes_max(cx, drive, file));
         while !range.is_empty() {
             let (pos, load) = (range.start, self.first_load(file.id(), &range));
             let (end, part) = match (pool.cache().get(file.cache_key(), pos), load) {
@@ -208,7 +220,7 @@ impl DiskReads {
                 }
                 (Err(cached_at), load) => {
                     let end = load.map_or(range.end, |load| load.range.start).min(cached_at);
-                    let end = end.min((pos + 1).next_multiple_of(load_bytes_max(file)));
+                    let end = end.min((pos + 1).next_multiple_of(bytes_max));
                     (end, RangePart::Missing(pos..end))
                 }
             };
@@ -290,7 +302,7 @@ impl DiskReads {
                 Some(Queued::Load(load)) => load,
                 None => ahead.pop_front()?,
             };
-            cx.disk.cold_reads(drive).take(size.cost);
+            cx.disk.cold_reads(drive).take(size, cx.events.now());
             let number = self.in_flight.iter().position(Option::is_none).unwrap_or_else(|| {
                 self.in_flight.push(None);
                 self.in_flight.len() - 1
@@ -330,7 +342,7 @@ impl DiskReads {
             }
             (_, result) => Err(result.err()),
         };
-        cx.disk.cold_reads(load.drive).release(load.cost());
+        cx.disk.cold_reads(load.drive).release(load.cost(), cx.events.now());
         if !load.is_awaited.get() {
             self.ahead_bytes -= u64::from(len_of(&load.range));
         }

@@ -449,8 +449,11 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::send_path::SendPath;
     use crate::io::{FileId, Op};
-    use crate::log::SharedFile;
+    use crate::log::{FileRange, SharedFile};
+    use crate::shard::response::FilePart;
+    use crate::types::Handle;
 
     #[test]
     fn short_sends_resume_and_responses_are_told_apart() {
@@ -460,7 +463,18 @@ mod tests {
             (Transport::new(socket, now), Protocol::Native { frame_bytes_max: 100 });
         let mut conn = Connection::new(ConnId::new(3, 5), "peer".into(), transport, protocol);
         let bytes = Piece::Bytes(pool.copied(b"abcd").unwrap().into());
-        let file = Piece::File { file: SharedFile::new(socket), pos: 10, len: 6, by_splice: false };
+        let range = FileRange {
+            file: SharedFile::new(socket),
+            pos: 10,
+            len: 6,
+            first_batch_len: 6,
+            at_end: true,
+            segment: Default::default(),
+            generation: Some(0),
+            is_checked: true,
+            appended_at: now,
+        };
+        let file = Piece::File(FilePart::new(range, Handle(0), now), SendPath::Sendfile);
         for (piece, began) in [(bytes, Micros(1)), (file, Micros(2))] {
             let response = Response::Fetched { pieces: vec![piece], began, send_zc: false };
             let state = RequestState::Ready(response);
@@ -475,7 +489,8 @@ mod tests {
         assert!(conn.transport.sent(op, 1, now).is_none());
         assert_eq!(conn.pop_sent().unwrap().stages[1], (Stage::Fetch, Micros(1)));
         let op = conn.transport.take_send(&pool).unwrap();
-        let rest = conn.transport.sent(op, 2, now);
+        assert!(conn.transport.sent(op, 2, now).is_none());
+        let rest = conn.transport.take_send(&pool);
         assert!(matches!(rest, Some(Op::Sendfile { pos: 12, len: 4, .. })));
         assert!(conn.pop_sent().is_none());
     }

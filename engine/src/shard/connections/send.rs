@@ -99,7 +99,7 @@ impl Connections {
         (file, pos, max): (FileId, u64, u32),
         read: Result<Window, Errno>,
     ) -> Option<TruncatedSend> {
-        cx.disk.end_streamed_read(id);
+        cx.disk.end_streamed_read(id, cx.events.now());
         let connection = find(&mut self.slots, id)?;
         connection.transport_mut().end_operation();
         match read.map(|bytes| connection.transport_mut().finish_read(bytes, cx.events.now())) {
@@ -118,6 +118,29 @@ impl Connections {
             _ => self.resume_send(cx, id),
         }
         None
+    }
+
+    /// Resumes the response that has waited for a reload, or closes its connection for this reason.
+    pub fn end_reload<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        id: ConnId,
+        result: Result<(), &str>,
+    ) {
+        let Some(connection) = find(&mut self.slots, id) else { return };
+        let is_closing = connection.is_closing();
+        let transport = connection.transport_mut();
+        transport.end_operation();
+        transport.finish_reload(cx.events.now());
+        match result {
+            _ if is_closing => self.close(cx, id),
+            Err(why) => self.close_because(cx, id, why),
+            Ok(()) => {
+                if let Some(op) = transport.continue_send(cx, id) {
+                    cx.events.submit(op, Label::Send(id));
+                }
+            }
+        }
     }
 
     /// Handles the completion of a send: resumes a short one, or submits the next.
@@ -155,7 +178,12 @@ impl Connections {
                 return truncated;
             }
         };
-        let rest = connection.transport_mut().sent(done.op, bytes, now);
+        let is_short_of_file =
+            matches!(done.op, Op::Sendfile { len, .. } | Op::Splice { len, .. } if bytes < len);
+        let mut rest = connection.transport_mut().sent(done.op, bytes, now);
+        if is_short_of_file {
+            rest = connection.transport_mut().continue_send(cx, id);
+        }
         while let Some(response) = connection.pop_sent() {
             for (stage, start) in response.stages {
                 cx.metrics.record_latency(stage, now.since(start));

@@ -13,12 +13,12 @@ use super::tls::{TlsPhase, TlsSession};
 use crate::deque::pop_front_if;
 use crate::io::buffers::{BufList, Pool, Window};
 use crate::io::prefetch::prefetch_front;
+use crate::io::send_path::SendPath;
 use crate::io::{Errno, FileId, Io, Op, Outcome};
-use crate::log::SharedFile;
 use crate::messages::login::CertificateName;
 use crate::shard::context::Context;
 use crate::shard::event_loop::ids::ConnId;
-use crate::shard::response::Piece;
+use crate::shard::response::{FilePart, Piece};
 use crate::shard::work::{Continuation, WorkBudget, cost};
 use crate::types::Micros;
 
@@ -29,6 +29,9 @@ const SEND_BYTES_MAX: usize = 1 << 20;
 const UNBUDGETED_BYTES_MAX: u64 = 16 << 10;
 /// Shorter sends always copy: a zero-copy send has two completions, which cost more than the copy.
 const SEND_ZC_BYTES_MIN: usize = 16 << 10;
+
+/// Pages that were cached this recently are taken to be there still.
+const CACHED_FOR: Micros = Micros(10_000);
 
 /// How a connection gets more bytes for its frames.
 pub(super) enum Intake {
@@ -70,8 +73,6 @@ pub(in crate::shard) struct Transport {
     uses_send_zc: bool,
     /// An empty list of slices, kept for its capacity.
     spare: Option<BufList>,
-    /// Keeps the file of a sendfile or splice in flight open.
-    sending_from: Option<SharedFile>,
 }
 
 impl Transport {
@@ -92,7 +93,6 @@ impl Transport {
             is_reading: false,
             uses_send_zc: false,
             spare: None,
-            sending_from: None,
         }
     }
 
@@ -239,7 +239,7 @@ impl Transport {
     pub(super) fn queue(&mut self, piece: Piece) {
         if piece.len() > 0 {
             self.queued_bytes += piece.len() as u64;
-            if matches!(piece, Piece::Unread(_)) {
+            if matches!(piece, Piece::Unread(..)) {
                 self.unread_end = self.queued_bytes;
             }
             self.output.push_back(piece);
@@ -272,11 +272,41 @@ impl Transport {
         if self.unsent_bytes() > UNBUDGETED_BYTES_MAX && !self.admit_send(cx.work, cx.pool, id) {
             return None;
         }
-        if self.sent_bytes < self.unread_end && !refill(cx, id, &mut self.output) {
+        self.continue_send(cx, id)
+    }
+
+    /// Like [`Transport::next_send`], for bytes that the budget has admitted already.
+    #[inline]
+    pub(super) fn continue_send<I: Io>(
+        &mut self,
+        cx: &mut Context<'_, I>,
+        id: ConnId,
+    ) -> Option<Op> {
+        let is_ready = match self.output.front() {
+            Some(Piece::File(part, _)) => await_if_evicted(cx, id, part),
+            _ => self.sent_bytes >= self.unread_end || refill(cx, id, &mut self.output),
+        };
+        if !is_ready {
             (self.is_sending, self.is_reading) = (true, true);
             return None;
         }
         self.take_send(cx.pool)
+    }
+
+    /// The records at the front of the output, if they are still in their file.
+    pub fn first_part(&self) -> Option<&FilePart> {
+        let (Piece::File(part, _) | Piece::Unread(part, _)) = self.output.front()? else {
+            return None;
+        };
+        Some(part)
+    }
+
+    /// Notes that the page cache has the first part again.
+    pub(super) fn finish_reload(&mut self, now: Micros) {
+        self.begin_wait(now);
+        if let Some(Piece::File(part, _) | Piece::Unread(part, _)) = self.output.front_mut() {
+            (part.cached_at, part.is_reloaded) = (Some(now), true);
+        }
     }
 
     /// Takes the bytes of a read that has stood in for a send. An error is the end of their file.
@@ -296,8 +326,7 @@ impl Transport {
             _ if self.sent_bytes < self.unread_end => {
                 2 * cost::copy(unsent_bytes.min(step_bytes(pool)))
             }
-            (_, Some(first @ Piece::File { .. }), _)
-            | (_, Some(first), Some(Piece::File { .. })) => {
+            (_, Some(first @ Piece::File(..)), _) | (_, Some(first), Some(Piece::File(..))) => {
                 cost::copy(first.len().min(SEND_BYTES_MAX))
             }
             _ => cost::copy(unsent_bytes.min(SEND_BYTES_MAX)),
@@ -320,25 +349,21 @@ impl Transport {
             self.is_sending = true;
             return Some(Op::Send { socket: self.socket, bufs, more: !self.output.is_empty() });
         }
-        let (socket, first) = (self.socket, pop_front_if(&mut self.output, |_| true)?);
-        self.is_sending = true;
-        let first = match first {
-            Piece::Bytes(slice) => slice,
-            Piece::Unread(_) => unreachable!("the output was refilled"),
-            Piece::File { file, pos, len: whole, by_splice } => {
-                let len = whole.min(SEND_BYTES_MAX as u32);
-                if len < whole {
-                    let (file, pos) = (file.clone(), pos + u64::from(len));
-                    self.output.push_front(Piece::File { file, pos, len: whole - len, by_splice });
-                }
-                let file = self.sending_from.insert(file).id();
-                return Some(if by_splice {
-                    Op::Splice { socket, file, pos, len }
-                } else {
-                    Op::Sendfile { socket, file, pos, len }
-                });
-            }
+        let socket = self.socket;
+        // The piece stays in the output, which keeps its file open.
+        if let Piece::File(part, path) = self.output.front()? {
+            let (file, pos, len) = (part.range.file.id(), part.pos(), send_len(part));
+            self.is_sending = true;
+            return Some(match path {
+                SendPath::Splice => Op::Splice { socket, file, pos, len, is_on_ring: false },
+                SendPath::RingSplice => Op::Splice { socket, file, pos, len, is_on_ring: true },
+                _ => Op::Sendfile { socket, file, pos, len },
+            });
+        }
+        let Some(Piece::Bytes(first)) = pop_front_if(&mut self.output, |_| true) else {
+            unreachable!("the output was refilled");
         };
+        self.is_sending = true;
         let mut bufs = self.spare.take().unwrap_or_default();
         bufs.push(first);
         while bufs.slices() < SEND_SLICES_MAX
@@ -356,7 +381,7 @@ impl Transport {
         })
     }
 
-    /// Records that `op` has sent `bytes`. Returns its rest after a short send.
+    /// Records that `op` has sent `bytes`. Returns its rest after a short send from memory.
     pub(super) fn sent(&mut self, mut op: Op, bytes: u32, now: Micros) -> Option<Op> {
         self.active_at = now;
         let has_rest = match &mut op {
@@ -364,10 +389,13 @@ impl Transport {
                 bufs.advance(bytes as usize);
                 !bufs.is_empty()
             }
-            Op::Sendfile { pos, len, .. } | Op::Splice { pos, len, .. } => {
+            Op::Sendfile { len, .. } | Op::Splice { len, .. } => {
                 assert!(bytes <= *len, "sent {bytes} of {len}");
-                (*pos, *len) = (*pos + u64::from(bytes), *len - bytes);
-                *len > 0
+                if let Some(Piece::File(part, _)) = self.output.front_mut() {
+                    part.taken_bytes += bytes;
+                    self.output.pop_front_if(|piece| piece.len() == 0);
+                }
+                false
             }
             other => unreachable!("{other:?} sends nothing"),
         };
@@ -383,7 +411,7 @@ impl Transport {
             bufs.clear();
             self.spare = Some(bufs);
         }
-        (self.is_sending, self.sending_from) = (false, None);
+        self.is_sending = false;
         None
     }
 
@@ -403,4 +431,19 @@ impl Transport {
     pub(super) fn shrink_to_fit(&mut self) {
         self.output.shrink_to_fit();
     }
+}
+
+fn send_len(part: &FilePart) -> u32 {
+    part.len().min(SEND_BYTES_MAX as u32)
+}
+
+/// Returns true if the page cache has the next bytes of a part. Otherwise it queues their reload,
+/// because their send would read the drive on this thread, and nobody would check them.
+fn await_if_evicted<I: Io>(cx: &mut Context<'_, I>, id: ConnId, part: &FilePart) -> bool {
+    let is_cached = part.cached_at.is_some_and(|at| cx.events.now().since(at) < CACHED_FOR)
+        || cx.events.is_resident(part.range.file.id(), part.pos(), send_len(part));
+    if !is_cached {
+        cx.disk.queue_reload(id);
+    }
+    is_cached
 }

@@ -7,7 +7,10 @@
 
 use std::sync::Arc;
 
+use super::DriveSetup;
 use super::grants::{Grants, StagedEnd};
+use super::meter::DriveMeter;
+use crate::io::append_lag::LATE_MIN;
 use crate::io::drive_budget::{DriveBudget, DrivePermit};
 use crate::log::{Partition, PartitionState};
 use crate::types::{Handle, Micros};
@@ -52,7 +55,11 @@ impl AppendMeter {
 /// The appends that one drive has admitted, and that are not durable yet.
 pub(in crate::shard) struct AppendAdmission {
     budget: Arc<DriveBudget>,
+    meter: Arc<DriveMeter>,
     grants: Grants,
+    /// The append of any size that this shard times for the drive's lag, and since when.
+    timed: Option<(StagedEnd, Micros)>,
+    time_at: Micros,
     /// The time in which a small burst leaks out of its bucket.
     burst: Micros,
     /// The small append that is being timed, and when it was staged.
@@ -62,10 +69,13 @@ pub(in crate::shard) struct AppendAdmission {
 }
 
 impl AppendAdmission {
-    pub(super) fn new(budget: &Arc<DriveBudget>) -> AppendAdmission {
+    pub(super) fn new(DriveSetup { budget, meter, .. }: &DriveSetup) -> AppendAdmission {
         AppendAdmission {
             budget: Arc::clone(budget),
             grants: Grants::new(Arc::clone(budget)),
+            meter: Arc::clone(meter),
+            timed: None,
+            time_at: Micros(0),
             burst: Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US),
             sampled: None,
             sample_at: Micros(0),
@@ -105,6 +115,19 @@ impl AppendAdmission {
             (self.sample_at, self.has_unsettled) = (now.plus(SAMPLE_EVERY), true);
         }
         meter.empty_at = meter.empty_at_with(bytes, now).min(later);
+    }
+
+    /// Times an append that was staged in this step, if that is due. Its ack waits for a flush.
+    #[inline]
+    pub fn time(&mut self, end: StagedEnd, linger: impl FnOnce() -> Micros, now: Micros) {
+        if now >= self.time_at {
+            let since = now.plus(linger());
+            self.time_at = now.plus(SAMPLE_EVERY);
+            if self.budget.begin_timing(since) {
+                (self.timed, self.time_at) = (Some((end, since)), Micros::NEVER);
+                self.has_unsettled = true;
+            }
+        }
     }
 
     /// Returns true if an append may be staged that leaves `dirty_bytes` to write back.
@@ -161,6 +184,20 @@ impl AppendAdmission {
                 && (log.policy().flushes_at_once() || log.awaits_write_back());
             is_coming.then(|| end.offset <= log.durable_end())
         };
+        let is_waiting = |end: &StagedEnd| {
+            log_of(end.handle).is_some_and(|log| {
+                *log.state() == PartitionState::Open
+                    && log.policy().promises_durable()
+                    && log.durable_end() < end.offset.min(log.staged_end())
+            })
+        };
+        if let Some((_, since)) = self.timed.take_if(|(end, _)| !is_waiting(end)) {
+            self.budget.end_timing(now);
+            self.meter.end_window_if_due(&self.budget, now);
+            // Slow appends are timed without a gap, so that their times add up.
+            self.time_at =
+                if now.since(since) >= LATE_MIN { now } else { since.plus(SAMPLE_EVERY) };
+        }
         if let Some((end, since)) = self.sampled {
             let outcome = is_durable(&end);
             if outcome == Some(true) {
@@ -174,6 +211,6 @@ impl AppendAdmission {
             }
         }
         self.grants.settle(now, |end| is_durable(end) == Some(false));
-        self.has_unsettled = self.sampled.is_some() || !self.grants.is_empty();
+        self.has_unsettled = self.sampled.or(self.timed).is_some() || !self.grants.is_empty();
     }
 }

@@ -8,6 +8,7 @@
 //! many                -> fdatasync each, and measure the time per flush
 //! many, and measured  -> drain those in flight, then one syncfs for all that are queued
 //! syncfs was slower   -> fdatasync each, with exponential backoff before the next syncfs
+//! bandwidth-limited   -> the drive's `SharedSync`, without a measurement
 //! ```
 //!
 //! The flushes of the policies `each` and `dsync` are never a part of a syncfs.
@@ -25,6 +26,7 @@
 use std::collections::VecDeque;
 
 use super::flush_queue::{Client, FlushQueue, LogOp};
+use super::shared_commit::{SharedCommit, file_of};
 use crate::io::{Errno, FileId, Io, Op};
 use crate::metrics::MetricsRecorder;
 use crate::shard::event_loop::EventLoop;
@@ -38,6 +40,8 @@ const SYNCFS_FLUSHES_MIN: usize = 64;
 const SAMPLE_FLUSHES: u32 = 64;
 /// Most fdatasync calls in flight. Each takes one of the kernel's workers.
 const FDATASYNCS_MAX: usize = 12;
+/// The same while the drive's bandwidth is the limit. Concurrent calls share their cache flushes.
+const SHARED_FDATASYNCS_MAX: usize = 48;
 /// Most other operations of logs in flight, if the shard has several drives. On an overloaded drive
 /// any of them may take a worker.
 const OTHER_OPS_MAX: usize = 64;
@@ -55,7 +59,7 @@ const SYNCFS_BACKOFF: [Micros; 2] = [Micros(50_000), Micros(10_000_000)];
 /// The number of workers with which no drive of a shard can take those of another. They start when
 /// they are needed.
 pub fn workers_for_drives(drives: usize) -> usize {
-    let of_one = FDATASYNCS_MAX + SPARE_WORKERS;
+    let of_one = SHARED_FDATASYNCS_MAX + SPARE_WORKERS;
     if drives > 1 { drives * (of_one + OTHER_OPS_MAX) } else { of_one }
 }
 
@@ -64,6 +68,15 @@ pub fn workers_for_drives(drives: usize) -> usize {
 struct OtherOps {
     in_flight: usize,
     queued: VecDeque<LogOp>,
+}
+
+/// The way in which many logs are flushed at once while their drive's bandwidth is the limit.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub enum SharedSync {
+    /// See `shared_commit`. On ext4, a syncfs would write the blocks of its journal a second time.
+    #[default]
+    Fdatasyncs,
+    Syncfs,
 }
 
 /// The method for the flushes that are queued now.
@@ -76,6 +89,7 @@ enum Method {
 
 #[derive(Debug, Default)]
 pub(super) struct Flushes {
+    drive: u16,
     /// The file for syncfs(2). Without one, only fdatasync(2) is used.
     syncfs_file: Option<FileId>,
     /// A simulation's replacement for [`SYNCFS_FLUSHES_MIN`].
@@ -86,6 +100,7 @@ pub(super) struct Flushes {
     /// The flushes that the syncfs in flight covers, and the time of its submission.
     in_syncfs: Vec<LogOp>,
     syncfs_since: Micros,
+    shared_commit: SharedCommit,
     suspects: Suspects,
     /// The number of fdatasync calls in flight.
     in_flight: usize,
@@ -136,12 +151,10 @@ impl Suspects {
 }
 
 impl Flushes {
-    pub fn new(syncfs_file: Option<FileId>) -> Flushes {
-        Flushes { syncfs_file, ..Flushes::default() }
-    }
-
-    pub fn for_one_of_several_drives() -> Flushes {
-        Flushes { others: Some(OtherOps::default()), ..Flushes::default() }
+    /// The flushes of one of a shard's `drives`.
+    pub fn new(drive: u16, drives: usize, syncfs_file: Option<FileId>) -> Flushes {
+        let others = (drives > 1).then(OtherOps::default);
+        Flushes { drive, syncfs_file, others, ..Flushes::default() }
     }
 
     /// Call this for a log that is on another file system. The file stays open, unused.
@@ -182,14 +195,17 @@ impl Flushes {
         self.in_flight + self.queued.shareable()
     }
 
-    fn method(&self, now: Micros) -> Method {
+    fn method(&self, shared: Option<SharedSync>, now: Micros) -> Method {
         let many = self.wanted() >= self.syncfs_min()
             && self.queued.shareable() > 0
             && self.syncfs_file.is_some();
         if !self.in_syncfs.is_empty() {
             return Method::Wait;
         }
-        if !many || self.each_ns == 0 || now < self.no_syncfs_until {
+        let may_share = self.queued.shareable() > 1 && self.syncfs_file.is_some();
+        if shared == Some(SharedSync::Syncfs) && may_share {
+            Method::Syncfs
+        } else if shared.is_some() || !many || self.each_ns == 0 || now < self.no_syncfs_until {
             Method::Fdatasync
         } else if self.in_flight > self.beside_syncfs() {
             Method::Wait
@@ -244,17 +260,20 @@ impl Flushes {
     }
 
     pub fn count_ended(&mut self, op: &Op, now: Micros) {
-        if matches!(op, Op::Fdatasync { .. }) {
+        if let Op::Fdatasync { file } = *op {
+            self.shared_commit.flush_ended(file);
             self.ended(now);
         } else if let Some(others) = &mut self.others {
             others.in_flight -= 1;
         }
     }
 
-    /// Submits queued flushes, up to the limit in flight.
+    /// Submits queued flushes, up to the limit in flight. `shared` is set while the drive's
+    /// bandwidth is the limit.
     pub fn submit_queued<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
+        shared: Option<SharedSync>,
         metrics: &mut MetricsRecorder,
     ) {
         while let Some(others) = self.others.as_mut().filter(|it| it.in_flight < OTHER_OPS_MAX)
@@ -263,13 +282,20 @@ impl Flushes {
             others.in_flight += 1;
             op.submit(events);
         }
+        let has_many = self.queued.shareable() > 1 && self.shared_commit.is_idle();
+        if shared == Some(SharedSync::Fdatasyncs) && has_many {
+            self.shared_commit.begin(&mut self.queued);
+        }
+        if !self.shared_commit.is_idle() {
+            self.submit_shared_commit(events);
+        }
         if self.queued.is_empty() {
             return;
         }
         if self.wanted() >= self.syncfs_min() && self.busy.is_none() {
             self.busy = Some((events.now(), 0));
         }
-        let (method, at_once) = match self.method(events.now()) {
+        let (method, at_once) = match self.method(shared, events.now()) {
             Method::Syncfs => {
                 self.submit_syncfs(events, metrics);
                 // One syncfs after the other must not starve the flushes that are left.
@@ -288,9 +314,24 @@ impl Flushes {
         }
     }
 
+    fn submit_shared_commit<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        let at_once = SHARED_FDATASYNCS_MAX - FDATASYNCS_MAX;
+        while let Some(op) = self.shared_commit.next_write_back(at_once) {
+            events.submit(op, Label::WriteBack(self.drive));
+        }
+        while self.in_flight < SHARED_FDATASYNCS_MAX
+            && let Some(flush) = self.shared_commit.next_flush()
+        {
+            self.submit_fdatasync(events, flush);
+        }
+    }
+
+    pub fn write_back_started(&mut self) {
+        self.shared_commit.write_back_started();
+    }
+
     fn submit_fdatasync<I: Io>(&mut self, events: &mut EventLoop<I>, flush: LogOp) {
-        let Op::Fdatasync { file } = flush.op else { unreachable!("{flush:?} is no flush") };
-        self.suspects.clear(file);
+        self.suspects.clear(file_of(&flush));
         self.in_flight += 1;
         flush.submit(events);
     }
@@ -300,7 +341,7 @@ impl Flushes {
         self.queued.take_shareable(&mut self.in_syncfs);
         self.syncfs_since = events.now();
         metrics.count(|sum| sum.flushes_together += self.in_syncfs.len() as u64);
-        events.submit(Op::SyncFs { file }, Label::SyncFs);
+        events.submit(Op::SyncFs { file }, Label::SyncFs(self.drive));
     }
 
     /// Handles the completion of a syncfs, and passes on the flushes that it has completed.

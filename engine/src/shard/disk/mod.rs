@@ -11,19 +11,23 @@
 //! | `admission.rs`      | bulk appends, for a permit; `grants.rs` has those that got one    |
 //! | `mod.rs`            | the write and the flush of an append that was staged early        |
 //! | `flushes.rs`        | flushes, in `flush_queue.rs`, for a worker or a shared `syncfs`   |
+//! | `shared_commit.rs`  | flushes, for the write-back of all their files                    |
 //! | `stop_flushes.rs`   | the flushes of a shutdown, for a shared `syncfs`                  |
 //! | `lingering.rs`      | the close of a file, until no response is sent from it            |
 //! | `read_budget.rs`    | cold reads, for a permit                                          |
 //! | `streamed_reads.rs` | the reads of responses that have begun, for a permit              |
 //!
-//! The journal's commits do not wait: it has few in flight, and submits them itself.
+//! The journal's commits do not wait: it has few in flight, and submits them itself. `meter.rs`
+//! counts all that the logs and journals give a drive, to tell whether its bandwidth is the limit.
 
 mod admission;
 mod flush_queue;
 mod flushes;
 mod grants;
 mod lingering;
+mod meter;
 mod read_budget;
+mod shared_commit;
 mod stop_flushes;
 mod streamed_reads;
 
@@ -32,10 +36,12 @@ use std::sync::Arc;
 
 use super::event_loop::EventLoop;
 use super::event_loop::ids::ConnId;
+use crate::io::background::Work;
 use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL, QUANTUM_BYTES};
 use crate::io::{Errno, FileId, Io, Op, WriteHow};
-use crate::log::{Partition, SharedFile};
+use crate::log::{LogConfig, Partition, SharedFile};
 use crate::metrics::MetricsRecorder;
+use crate::policy::bandwidth::Transfers;
 use crate::policy::route::Route;
 use crate::types::{Handle, Micros};
 use admission::AppendAdmission;
@@ -48,8 +54,9 @@ use streamed_reads::StreamedReads;
 
 pub(super) use admission::AppendMeter;
 pub(super) use flush_queue::LogOp;
-pub use flushes::workers_for_drives;
+pub use flushes::{SharedSync, workers_for_drives};
 pub(super) use grants::StagedEnd;
+pub use meter::DriveMeter;
 pub(super) use read_budget::ReadSize;
 pub(super) use stop_flushes::{StopFlushes, is_flush};
 
@@ -58,9 +65,19 @@ pub(super) use stop_flushes::{StopFlushes, is_flush};
 pub struct DriveSetup {
     pub dirs: Vec<PathBuf>,
     pub budget: Arc<DriveBudget>,
+    pub meter: Arc<DriveMeter>,
+    /// A file on the one file system that holds all `dirs`, for syncfs(2). With `None`, each log
+    /// is flushed by its own fdatasync(2).
+    pub syncfs_by: Option<PathBuf>,
+    pub shared_sync: SharedSync,
 }
 
 impl DriveSetup {
+    pub fn new(dirs: Vec<PathBuf>, budget: Arc<DriveBudget>) -> DriveSetup {
+        let (meter, syncfs_by, shared_sync) = Default::default();
+        DriveSetup { dirs, budget, meter, syncfs_by, shared_sync }
+    }
+
     /// The budget of the drive that holds a partition's directory.
     pub fn budget_of(drives: &[DriveSetup], dir: &Path) -> Option<Arc<DriveBudget>> {
         drives.iter().find(|drive| drive.holds(dir)).map(|drive| Arc::clone(&drive.budget))
@@ -84,6 +101,8 @@ pub(super) struct OpOwner<'a> {
 struct Drive {
     setup: DriveSetup,
     appends: AppendAdmission,
+    /// The transfers of this iteration, which the drive's meter gets at its end.
+    transfers: Transfers,
     /// The operations that would take a prepared append to the drive before its turn: see `grants`.
     /// To its log, such an operation is merely slow.
     held: Vec<LogOp>,
@@ -94,6 +113,17 @@ struct Drive {
 }
 
 impl Drive {
+    /// Tells the budget of bytes that the cleaner or an upload will have to read.
+    #[inline]
+    fn count_backlog(&self, config: &LogConfig, bytes: u64) {
+        if config.compacted {
+            self.setup.budget.count_backlog(Work::Compaction, bytes);
+        }
+        if config.tiering.copies() {
+            self.setup.budget.count_backlog(Work::Upload, bytes);
+        }
+    }
+
     #[inline(always)]
     fn submit_or_hold<I: Io>(&mut self, events: &mut EventLoop<I>, owner: OpOwner<'_>, op: LogOp) {
         let OpOwner { handle, log, .. } = owner;
@@ -115,31 +145,32 @@ pub(super) struct Disk {
     /// These two concern all drives at once.
     stop_flushes: StopFlushes,
     lingering: LingeringFiles,
+    /// The connections whose response has stopped at records that have left the page cache.
+    evicted: Vec<ConnId>,
 }
 
 impl Disk {
     /// Without any setup, all logs count as on one drive that this shard has to itself.
-    /// `syncfs_file` must be used only for syncfs(2). A shard with several drives ignores it.
+    /// `syncfs_files` has the open `syncfs_by` of each, which must be used only for syncfs(2).
     pub fn new(
         setups: &[DriveSetup],
-        syncfs_file: Option<FileId>,
+        syncfs_files: &[Option<FileId>],
         stop_flushes: StopFlushes,
     ) -> Disk {
-        let drive = |setup: DriveSetup| Drive {
-            appends: AppendAdmission::new(&setup.budget),
+        let drive = |(at, setup): (usize, DriveSetup)| Drive {
+            appends: AppendAdmission::new(&setup),
+            transfers: Transfers::default(),
+            cold_reads: ReadBudget::new(&setup.budget),
+            streamed_reads: StreamedReads::new(&setup.budget),
             setup,
             held: Vec::new(),
             held_at: Micros(0),
-            flushes: match setups.len() {
-                0 | 1 => Flushes::new(syncfs_file),
-                _ => Flushes::for_one_of_several_drives(),
-            },
-            cold_reads: ReadBudget::default(),
-            streamed_reads: StreamedReads::default(),
+            flushes: Flushes::new(at as u16, setups.len(), syncfs_files.get(at).copied().flatten()),
         };
-        let own = || DriveSetup { dirs: Vec::new(), budget: DriveBudget::new(QUANTUM_BYTES) };
-        let drives = setups.iter().cloned().chain(setups.is_empty().then(own)).map(drive).collect();
-        Disk { drives, stop_flushes, lingering: LingeringFiles::default() }
+        let own = || DriveSetup::new(Vec::new(), DriveBudget::new(QUANTUM_BYTES));
+        let all = setups.iter().cloned().chain(setups.is_empty().then(own));
+        let drives = all.enumerate().map(drive).collect();
+        Disk { drives, stop_flushes, lingering: LingeringFiles::default(), evicted: Vec::new() }
     }
 
     #[cfg(feature = "unstable-internals")]
@@ -149,7 +180,7 @@ impl Disk {
 
     #[cfg(feature = "unstable-internals")]
     pub fn lower_syncfs_min(&mut self, flushes: usize) {
-        self.drives[0].flushes.lower_syncfs_min(flushes);
+        self.drives.iter_mut().for_each(|drive| drive.flushes.lower_syncfs_min(flushes));
     }
 
     /// The number of the drive that holds a partition's directory.
@@ -165,6 +196,21 @@ impl Disk {
 
     pub fn is_any_budgeted(&self, now: Micros) -> bool {
         (0..self.drives.len()).any(|drive| self.is_budgeted(drive, now))
+    }
+
+    #[inline]
+    pub fn is_bandwidth_limited(&self, drive: usize) -> bool {
+        self.drives[drive].setup.meter.is_bandwidth_limited()
+    }
+
+    pub fn bandwidth_limited_drives(&self) -> u64 {
+        self.drives.iter().filter(|drive| drive.setup.meter.is_bandwidth_limited()).count() as u64
+    }
+
+    /// Counts the work that a log or a journal gives its drive.
+    #[inline]
+    pub fn count(&mut self, drive: usize, transfers: &Transfers) {
+        self.drives[drive].transfers.add(transfers);
     }
 
     #[inline]
@@ -188,6 +234,9 @@ impl Disk {
         owner: OpOwner<'_>,
         op: LogOp,
     ) -> Option<LogOp> {
+        if let Op::Write { bufs, .. } = &op.op {
+            self.drives[owner.drive].count_backlog(owner.log.config(), bufs.len() as u64);
+        }
         if self.lingering.postpones(&op.op) {
             return Some(op);
         }
@@ -221,7 +270,16 @@ impl Disk {
         metrics: &mut MetricsRecorder,
     ) {
         self.lingering.close_unread(events);
-        self.drives.iter_mut().for_each(|drive| drive.flushes.submit_queued(events, metrics));
+        for Drive { setup, transfers, flushes, .. } in &mut self.drives {
+            let shared = setup.meter.is_bandwidth_limited().then_some(setup.shared_sync);
+            flushes.submit_queued(events, shared, metrics);
+            if *transfers != Transfers::default() {
+                let transfers = std::mem::take(transfers);
+                setup.meter.add(&transfers);
+                setup.budget.count_appended(transfers.drive_bytes());
+                metrics.count(|sum| sum.zero_fill_bytes += transfers.zero_bytes);
+            }
+        }
     }
 
     /// Counts the completion of a log's operation.
@@ -234,15 +292,21 @@ impl Disk {
     pub fn on_syncfs<I: Io>(
         &mut self,
         events: &mut EventLoop<I>,
+        drive: usize,
         error: Option<Errno>,
         deliver: impl FnMut(LogOp),
     ) {
-        self.drives[0].flushes.synced(events, error, deliver);
+        self.drives[drive].flushes.synced(events, error, deliver);
+    }
+
+    /// Handles the completion of a write-back that a drive's flushes have started.
+    pub fn on_write_back(&mut self, drive: usize) {
+        self.drives[drive].flushes.write_back_started();
     }
 
     /// Call this for a log on another file system, which no syncfs(2) of this shard would reach.
     pub fn forbid_syncfs(&mut self) {
-        self.drives[0].flushes.forbid_syncfs();
+        self.drives.iter_mut().for_each(|drive| drive.flushes.forbid_syncfs());
         self.stop_flushes.forbid();
     }
 
@@ -306,8 +370,14 @@ impl Disk {
         now: Micros,
         metrics: &mut MetricsRecorder,
     ) -> bool {
-        let Drive { setup, cold_reads, .. } = &mut self.drives[drive];
-        cold_reads.fits(&setup.budget, size, now, metrics)
+        let reads = &mut self.drives[drive].cold_reads;
+        let fits = reads.fits(size, now);
+        metrics.count(|sum| sum.drive_budget_waits += u64::from(!fits && reads.awaits_turn()));
+        fits
+    }
+
+    pub fn read_bytes_max(&self, drive: usize, now: Micros) -> u64 {
+        self.drives[drive].cold_reads.read_bytes_max(now)
     }
 
     pub fn cold_reads(&mut self, drive: usize) -> &mut ReadBudget {
@@ -319,23 +389,29 @@ impl Disk {
         self.drives[drive].streamed_reads.push(conn, read);
     }
 
-    pub fn submit_streamed_reads<I: Io>(&mut self, events: &mut EventLoop<I>) {
-        for Drive { setup, streamed_reads, .. } in &mut self.drives {
-            streamed_reads.submit(&setup.budget, events);
-        }
+    /// Queues a connection for [`Disk::next_reload`].
+    pub fn queue_reload(&mut self, conn: ConnId) {
+        self.evicted.push(conn);
     }
 
-    pub fn end_streamed_read(&mut self, conn: ConnId) {
-        self.drives.iter_mut().for_each(|drive| drive.streamed_reads.end(conn));
+    pub fn next_reload(&mut self) -> Option<ConnId> {
+        self.evicted.pop()
+    }
+
+    pub fn submit_streamed_reads<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        self.drives.iter_mut().for_each(|drive| drive.streamed_reads.submit(events));
+    }
+
+    pub fn end_streamed_read(&mut self, conn: ConnId, now: Micros) {
+        self.drives.iter_mut().for_each(|drive| drive.streamed_reads.end(conn, now));
     }
 
     /// Returns true if a read waits for a permit. No completion of this shard may announce that, so
     /// it has to ask again soon.
     #[inline]
     pub fn has_waiting_reads(&self) -> bool {
-        self.drives
-            .iter()
-            .any(|it| it.cold_reads.awaits_permit() || it.streamed_reads.has_waiting())
+        let waits = |it: &Drive| it.cold_reads.awaits_turn() || it.streamed_reads.has_waiting();
+        !self.evicted.is_empty() || self.drives.iter().any(waits)
     }
 
     /// The time at which the held operations and the lingering files are next looked at.

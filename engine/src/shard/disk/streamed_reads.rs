@@ -4,21 +4,27 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::io::drive_budget::{DriveBudget, DrivePermit};
+use super::read_budget::{ReadBudget, ReadSize};
+use crate::io::drive_budget::DriveBudget;
 use crate::io::{Io, Op};
 use crate::shard::event_loop::EventLoop;
 use crate::shard::event_loop::ids::ConnId;
 use crate::shard::event_loop::label::Label;
+use crate::types::Micros;
 
-#[derive(Default)]
 pub(super) struct StreamedReads {
+    budget: ReadBudget,
     waiting: VecDeque<(ConnId, Op)>,
-    /// The place of the first waiting read in the drive's queue.
-    next: Option<DrivePermit>,
-    in_flight: Vec<(ConnId, DrivePermit)>,
+    /// The connection and the length of each read.
+    in_flight: Vec<(ConnId, u32)>,
 }
 
 impl StreamedReads {
+    pub fn new(budget: &Arc<DriveBudget>) -> StreamedReads {
+        let (waiting, in_flight) = Default::default();
+        StreamedReads { budget: ReadBudget::new(budget), waiting, in_flight }
+    }
+
     pub fn push(&mut self, conn: ConnId, read: Op) {
         self.waiting.push_back((conn, read));
     }
@@ -28,17 +34,24 @@ impl StreamedReads {
     }
 
     #[inline(never)]
-    pub fn submit<I: Io>(&mut self, budget: &Arc<DriveBudget>, events: &mut EventLoop<I>) {
-        while let Some((_, Op::Read { max, .. } | Op::ReadOnce { max, .. })) = self.waiting.front()
-            && budget.admit(&mut self.next, u64::from(*max), events.now())
+    pub fn submit<I: Io>(&mut self, events: &mut EventLoop<I>) {
+        while let Some((_, read)) = self.waiting.front()
+            && let &(Op::Read { max, .. }
+            | Op::ReadOnce { max, .. }
+            | Op::ReadAhead { len: max, .. }) = read
+            && let size = (ReadSize { bytes: max, cost: max })
+            && self.budget.fits(size, events.now())
             && let Some((conn, read)) = self.waiting.pop_front()
         {
-            self.in_flight.extend(self.next.take().map(|permit| (conn, permit)));
+            self.budget.take(size, events.now());
+            self.in_flight.push((conn, max));
             events.submit(read, Label::Send(conn));
         }
     }
 
-    pub fn end(&mut self, conn: ConnId) {
-        self.in_flight.retain(|(reader, _)| *reader != conn);
+    pub fn end(&mut self, conn: ConnId, now: Micros) {
+        for (_, len) in self.in_flight.extract_if(.., |(reader, _)| *reader == conn) {
+            self.budget.release(len, now);
+        }
     }
 }

@@ -50,7 +50,10 @@ pub(in crate::shard) enum Label {
     },
     /// The load of a file range into a cache, by its number among those in flight.
     Load(u32),
-    SyncFs,
+    /// A `syncfs` of the drive with this number.
+    SyncFs(u16),
+    /// A write-back that precedes the flushes of that drive.
+    WriteBack(u16),
     /// A `syncfs` for the logs that a shutdown closes.
     StopSyncFs,
     /// A read or open for an internal request.
@@ -82,11 +85,12 @@ impl Label {
                 (7, u64::from(drive) << SLOT_SHIFT | u64::from(task))
             }
             Label::Load(number) => (8, u64::from(number)),
-            Label::SyncFs => (9, 0),
+            Label::SyncFs(drive) => (9, u64::from(drive)),
             Label::InternalRead => (10, 0),
             Label::JournalCommit(index) => (11, u64::from(index)),
             Label::JournalFile(index) => (12, u64::from(index)),
             Label::StopSyncFs => (13, 0),
+            Label::WriteBack(drive) => (14, u64::from(drive)),
         };
         Tag(kind << KIND_SHIFT | rest)
     }
@@ -105,11 +109,12 @@ impl Label {
             6 => Label::Fetch(low),
             7 => Label::DiskRead { drive: (tag.0 >> SLOT_SHIFT) as u16, task: low },
             8 => Label::Load(low),
-            9 => Label::SyncFs,
+            9 => Label::SyncFs(low as u16),
             10 => Label::InternalRead,
             11 => Label::JournalCommit(low as u16),
             12 => Label::JournalFile(low as u16),
             13 => Label::StopSyncFs,
+            14 => Label::WriteBack(low as u16),
             kind => unreachable!("no op of a shard has kind {kind}"),
         }
     }
@@ -132,7 +137,8 @@ mod tests {
             Label::Fetch(u32::MAX),
             Label::DiskRead { drive: u16::MAX, task: u32::MAX },
             Label::Load(u32::MAX),
-            Label::SyncFs,
+            Label::SyncFs(3),
+            Label::WriteBack(2),
             Label::InternalRead,
             Label::JournalCommit(u16::MAX),
             Label::JournalFile(1),

@@ -11,6 +11,7 @@ use std::task::{Poll, ready};
 use super::Fetches;
 use super::part::{PartCheck, Source};
 use super::request::Fetch;
+use crate::format::batch_check::BatchCheck;
 use crate::io::buffers::{SharedSlice, blocks_around};
 use crate::io::{Completion, Io, Op};
 use crate::log::{CheckNeed, FileRange};
@@ -19,6 +20,7 @@ use crate::shard::config::ColdReads;
 use crate::shard::event_loop::label::Label;
 use crate::shard::refs::ShardRefs;
 use crate::shard::work::cost;
+use crate::types::Handle;
 
 /// The bytes of one step. They fit the CPU's cache, and a connection's light turn.
 const STEP_BYTES: u64 = 120 << 10;
@@ -103,15 +105,25 @@ impl Fetches {
         at: usize,
     ) -> Result<(), CheckFailure> {
         let check = fetch.draft.check.running.take().expect("it has just ended");
-        let (range, _) = fetch.records(at);
+        fetch.draft.check.passed = check.valid().0.end;
+        let (handle, (range, _)) = (fetch.spec.parts[at].handle, fetch.records(at));
+        self.take_check(refs, handle, range, &check).then_some(()).ok_or(CheckFailure::Refused)
+    }
+
+    /// Tells the log or the chunk cache of a check that has ended. Returns true if it has passed.
+    pub(super) fn take_check<I: Io>(
+        &mut self,
+        refs: &mut ShardRefs<'_, I>,
+        handle: Handle,
+        range: &FileRange,
+        check: &BatchCheck,
+    ) -> bool {
         if !range.is_remote() {
-            let handle = fetch.spec.parts[at].handle;
-            refs.partitions.with(handle, |open| open.log_mut().end_check(range, &check));
+            refs.partitions.with(handle, |open| open.log_mut().end_check(range, check));
         } else if let Some(cache) = self.chunks.as_mut().filter(|_| check.fault().is_some()) {
             cache.discard(&mut refs.cx, range.file.id());
         }
-        fetch.draft.check.passed = check.valid().0.end;
-        check.fault().map_or(Ok(()), |_| Err(CheckFailure::Refused))
+        check.fault().is_none()
     }
 
     /// Feeds the check with the first of the `wanted` bytes.

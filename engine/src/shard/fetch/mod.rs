@@ -10,6 +10,7 @@
 //! | `source.rs`     | chooses where the records come from, and loads cold ones   |
 //! | `check.rs`      | checks the batches that come from the drive                |
 //! | `reply.rs`      | assembles the response from the records and `envelope.rs`  |
+//! | `reload.rs`     | loads them again if they leave the cache before their send |
 //! | `send_path.rs`  | chooses send, zero-copy send, sendfile or splice           |
 //! | `kafka/`        | Kafka's envelope and fetch sessions                        |
 //! | `session.rs`    | the calls into a Kafka fetch session                       |
@@ -28,6 +29,7 @@ mod kafka;
 mod locate;
 mod lookup;
 mod part;
+mod reload;
 mod reply;
 mod request;
 mod send_path;
@@ -54,6 +56,7 @@ use crate::protocol::api::RequestHeader;
 use crate::request_error::RequestError;
 use crate::types::{Handle, Micros};
 use kafka::session_cache::SessionCache;
+use reload::Reload;
 use remote::cache::ChunkCache;
 use request::{Fetch, Phase};
 use search::{Search, SearchPermits};
@@ -73,6 +76,7 @@ pub(super) struct Fetches {
     /// The pool's bytes in use, and the time, when the last of them failed.
     last_shortage: (usize, Micros),
     disk_reads: DiskReads,
+    reloads: Vec<Reload>,
     /// Each read-ahead stream holds a clone of this.
     stream_permits: Rc<()>,
     search_permits: SearchPermits,
@@ -230,7 +234,7 @@ impl Fetches {
         done: Completion,
     ) {
         if let Op::Read { max, .. } | Op::ReadOnce { max, .. } = &done.op {
-            refs.cx.disk.cold_reads(drive).release(*max);
+            refs.cx.disk.cold_reads(drive).release(*max, refs.cx.events.now());
             self.submit_disk_reads(refs);
         }
         self.done(refs, id, done);

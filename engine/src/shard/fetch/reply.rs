@@ -10,7 +10,7 @@ use super::check::CheckFailure;
 use super::locate::HOLD_TIMEOUT;
 use super::part::Source;
 use super::request::{Fetch, Phase};
-use super::source::{NotLoaded, note_sent, stream_if_large};
+use super::source::{NotLoaded, is_oversized, note_sent, stream_if_large};
 use super::tasks::Task;
 use crate::io::buffers::{SharedSlice, Window};
 use crate::io::send_path::SendPath;
@@ -20,7 +20,7 @@ use crate::shard::cold_reads::loads::{LoadError, STEP_BYTES};
 use crate::shard::config::ColdReads;
 use crate::shard::event_loop::label::Label;
 use crate::shard::refs::ShardRefs;
-use crate::shard::response::{Piece, Response, UnreadRange};
+use crate::shard::response::{FilePart, Piece, Response};
 use crate::shard::work::cost;
 use crate::throttle::log_seldom;
 use crate::types::Micros;
@@ -148,7 +148,6 @@ impl Fetches {
         mut window: Window,
         mut from: usize,
     ) -> Poll<Response> {
-        let by_splice = fetch.draft.path == Some(SendPath::Splice);
         loop {
             while let Some((_, piece)) = fetch.draft.unwritten.pop_front_if(|(at, _)| *at < from) {
                 window.extend_from_slice(&piece);
@@ -182,16 +181,17 @@ impl Fetches {
                         }
                     }
                 }
-                Some((range, Source::ZeroCopy)) => {
+                Some((range, source @ (Source::ZeroCopy | Source::Streamed))) => {
                     fetch.draft.cut(&mut window);
-                    let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
-                    fetch.draft.pieces.push(Piece::File { file, pos, len, by_splice });
-                }
-                Some((range, Source::Streamed)) => {
-                    fetch.draft.cut(&mut window);
-                    let (file, pos, len) = (range.file.clone(), range.pos, range.len as u32);
-                    let drive = refs.partitions.drive(fetch.spec.parts[at].handle) as u16;
-                    fetch.draft.pieces.push(Piece::Unread(UnreadRange { file, pos, len, drive }));
+                    let handle = fetch.spec.parts[at].handle;
+                    let mut part = FilePart::new(range.clone(), handle, fetch.located);
+                    fetch.draft.pieces.push(if matches!(source, Source::ZeroCopy) {
+                        // An oversized part is sent whatever the page cache had.
+                        part.cached_at.take_if(|_| is_oversized(refs, range));
+                        Piece::File(part, fetch.draft.path.unwrap_or(SendPath::Sendfile))
+                    } else {
+                        Piece::Unread(part, refs.partitions.drive(handle) as u16)
+                    });
                 }
                 Some((_, Source::ResidencyUnknown)) => {
                     return self.try_cached_read(refs, fetch, at, window);
@@ -289,8 +289,10 @@ impl Fetches {
         let (range, source) = fetch.records(at);
         let (file, is_cached) = (range.file.id(), matches!(source, Source::CopyFromCache));
         let (pos, left) = (range.pos + u64::from(have), range.len as u32 - have);
-        let max = if is_cached { left } else { left.min(STEP_BYTES) };
         let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
+        let step =
+            || STEP_BYTES.min(refs.cx.disk.read_bytes_max(drive, refs.cx.events.now()) as u32);
+        let max = if is_cached { left } else { left.min(step()) };
         if !is_cached && !self.disk_reads.take(&mut refs.cx, drive, fetch.id, max) {
             fetch.phase = Phase::AwaitingReadBudget { at, have };
             return Poll::Pending;

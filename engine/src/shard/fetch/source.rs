@@ -119,7 +119,7 @@ impl Fetches {
             refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
         }
         let Some(state) = refs.connections.read_ahead(fetch.request.conn) else { return };
-        let (pool, file, end) = (refs.cx.pool, &range.file, range.pos + range.len);
+        let (file, end) = (&range.file, range.pos + range.len);
         let spares_cache =
             !file.is_direct() && refs.cx.config.fetch.cold_reads == ColdReads::Dontcache;
         if spares_cache {
@@ -148,10 +148,11 @@ impl Fetches {
         // No fetch follows the last response of a file, so nothing would drop its pages.
         let last = file_end.saturating_sub(range.len);
         let file_end = if spares_cache { needed_around(last..0).start } else { file_end };
-        let limits = self.read_ahead_limits(pool, file, refs.cx.events.now());
+        let drive = refs.partitions.drive(handle);
+        let limits = self.read_ahead_limits(&refs.cx, drive, file);
         let sent = SentRange { handle, file: file.id(), range: range.pos..end, is_cold, file_end };
         let Some(ahead) = state.advance(sent, &limits) else { return };
-        for part in self.disk_reads.parts(pool, file, ahead) {
+        for part in self.disk_reads.parts(&refs.cx, drive, file, ahead) {
             let RangePart::Missing(bytes) = part else { continue };
             let len = bytes.end - bytes.start;
             if file.is_direct() || !refs.cx.events.is_resident(file.id(), bytes.start, len as u32) {
@@ -179,12 +180,13 @@ impl Fetches {
         LoadOrder { drive: partitions.drive(handle), file: range.file.clone(), range: bytes, check }
     }
 
-    fn read_ahead_limits(
+    fn read_ahead_limits<I: Io>(
         &self,
-        pool: &Pool,
+        cx: &Context<'_, I>,
+        drive: usize,
         file: &SharedFile,
-        now: Micros,
     ) -> ReadAheadLimits<'_> {
+        let (pool, now) = (cx.pool, cx.events.now());
         let (connection_bytes, available_bytes) = if file.is_direct() {
             // Queued direct loads hold their buffers, which are not evictable.
             let queued_max = pool.cache().read_ahead_bytes_max(now);
@@ -198,7 +200,7 @@ impl Fetches {
         ReadAheadLimits {
             connection_bytes,
             available_bytes,
-            load_bytes: load_bytes_max(file),
+            load_bytes: load_bytes_max(cx, drive, file),
             pool_bytes: pool.bytes_max(),
             permits: &self.stream_permits,
         }
@@ -254,8 +256,9 @@ impl Fetches {
             Some((at, range))
         });
         let direct = cold.clone().filter(|(_, range)| range.file.is_direct());
-        let parts = direct.flat_map(|(_, FileRange { file, pos, len, .. })| {
-            self.disk_reads.parts(pool, file, *pos..pos + len)
+        let parts = direct.flat_map(|(at, FileRange { file, pos, len, .. })| {
+            let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
+            self.disk_reads.parts(&refs.cx, drive, file, *pos..pos + len)
         });
         let chunk_bytes = |part| match part {
             RangePart::Missing(range) => {
@@ -270,7 +273,8 @@ impl Fetches {
         }
         fetch.draft.load_bytes = bytes;
         for (at, range @ FileRange { file, pos, len, .. }) in cold {
-            let mut parts = self.disk_reads.parts(pool, file, *pos..pos + len);
+            let drive = refs.partitions.drive(fetch.spec.parts[at].handle);
+            let mut parts = self.disk_reads.parts(&refs.cx, drive, file, *pos..pos + len);
             for part in &mut parts {
                 match part {
                     RangePart::Cached(_) => {}
@@ -361,7 +365,7 @@ fn page_cache_source<I: Io>(
 
 /// A batch that was stored under larger limits may never fit the pool, so it is never copied
 /// whole.
-fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
+pub(super) fn is_oversized<I: Io>(refs: &ShardRefs<'_, I>, range: &FileRange) -> bool {
     range.len as usize > refs.cx.config.fetch_bytes_max.max(refs.cx.pool.bytes_max() / 4)
 }
 

@@ -34,9 +34,10 @@ impl Partitions {
     }
 
     /// Handles the completion of a syncfs(2), which completes the flushes of many logs.
-    pub fn on_syncfs<I: Io>(&mut self, cx: &mut Context<'_, I>, error: Option<Errno>) {
+    pub fn on_syncfs<I: Io>(&mut self, cx: &mut Context<'_, I>, drive: u16, error: Option<Errno>) {
         let now = cx.events.now();
-        cx.disk.on_syncfs(cx.events, error, |flush| self.deliver(flush, Ok(Outcome::Nothing), now));
+        let deliver = |flush| self.deliver(flush, Ok(Outcome::Nothing), now);
+        cx.disk.on_syncfs(cx.events, drive.into(), error, deliver);
     }
 
     /// Handles the completion of a journal commit.
@@ -190,6 +191,7 @@ impl Partitions {
         if matches!(partition.closing(), Closing::Deleted | Closing::Stop) {
             cx.disk.keep_open(self.ops.take_still_read(), cx.events.now());
         }
+        cx.disk.count(partition.drive(), &self.ops.take_transfers());
         let (now, mut needless) = (cx.events.now(), Vec::new());
         for (local, mut op) in self.ops.drain() {
             move_to_worker_if_slow(cx, partition, &mut op);
@@ -269,6 +271,9 @@ fn move_to_worker_if_slow<I: Io>(
     op: &mut Op,
 ) {
     let Op::Write { file, pos, bufs, how: how @ WriteHow::Plain } = op else { return };
+    if cx.config.writes_on_workers {
+        return *how = WriteHow::Ahead;
+    }
     let now = cx.events.now();
     // The kernel reads an uncached page before it writes a part of it.
     let is_cold =

@@ -79,6 +79,7 @@ impl PartitionTotals {
             appends_dsync: routes.dsync,
             appends_write_through: routes.write_through,
             appends_write_behind: routes.write_behind,
+            appends_gathered: routes.gathered,
             batches: log.batches,
             writes: log.writes,
             flushes: log.flushes,

@@ -78,7 +78,11 @@ impl Appender<'_> {
         {
             cx.work.charge(cost::COLD_PARTITION);
         }
-        if partition.log().config().flush.flushes_at_once() {
+        let policy = partition.log().config().flush;
+        if policy.promises_durable() {
+            cx.disk.appends(drive).time(end, || policy.linger().unwrap_or_default(), now);
+        }
+        if policy.flushes_at_once() {
             cx.disk.appends(drive).charge(meter, end, bytes, now);
         } else if is_paced(cx, partition) {
             partition.count_dirty(bytes);

@@ -7,12 +7,13 @@ pub(super) mod refusals;
 
 use crate::errors::ErrorCode;
 use crate::io::buffers::SharedSlice;
-use crate::log::SharedFile;
+use crate::io::send_path::SendPath;
+use crate::log::FileRange;
 use crate::protocol::api::{BODY_AT, Message};
 use crate::protocol::offsets::{DeleteRecordsResponse, ListOffsetsResponse};
 use crate::protocol::produce::ProduceResponse;
 use crate::request_error::RequestError;
-use crate::types::Micros;
+use crate::types::{Handle, Micros};
 use gather::Gather;
 use produce::ProduceReply;
 
@@ -81,33 +82,48 @@ pub(super) enum Encoding {
     Close(String),
 }
 
-/// A part of a frame: bytes in memory, or a file range for sendfile(2) or splice(2).
+/// A part of a frame.
 #[derive(Debug)]
 pub(super) enum Piece {
     Bytes(SharedSlice),
-    File {
-        file: SharedFile,
-        pos: u64,
-        len: u32,
-        by_splice: bool,
-    },
-    /// A file range that is copied bit by bit, as the socket takes it.
-    Unread(UnreadRange),
+    /// Records that this path sends straight from the page cache.
+    File(FilePart, SendPath),
+    /// Records on the drive with this number that are copied bit by bit, as the socket takes them.
+    Unread(FilePart, u16),
 }
 
+/// The records of one partition in a response, while they are still in their file.
 #[derive(Debug)]
-pub(super) struct UnreadRange {
-    pub file: SharedFile,
-    pub pos: u64,
-    pub len: u32,
-    pub drive: u16,
+pub(super) struct FilePart {
+    pub range: FileRange,
+    pub handle: Handle,
+    /// The leading bytes of `range` that are sent or copied.
+    pub taken_bytes: u32,
+    /// A time at which the page cache had the records.
+    pub cached_at: Option<Micros>,
+    pub is_reloaded: bool,
+}
+
+impl FilePart {
+    pub fn new(range: FileRange, handle: Handle, cached_at: Micros) -> FilePart {
+        FilePart { range, handle, taken_bytes: 0, cached_at: Some(cached_at), is_reloaded: false }
+    }
+
+    /// The position of the bytes that are left.
+    pub fn pos(&self) -> u64 {
+        self.range.pos + u64::from(self.taken_bytes)
+    }
+
+    pub fn len(&self) -> u32 {
+        self.range.len as u32 - self.taken_bytes
+    }
 }
 
 impl Piece {
     pub fn len(&self) -> usize {
         match self {
             Piece::Bytes(slice) => slice.len(),
-            Piece::File { len, .. } | Piece::Unread(UnreadRange { len, .. }) => *len as usize,
+            Piece::File(part, _) | Piece::Unread(part, _) => part.len() as usize,
         }
     }
 }

@@ -17,6 +17,8 @@ use super::host::{blocking, host};
 use super::store::{Hedge, Store, StoreCounters, StoreError, StoreErrorKind};
 use crate::format::checksum::crc32c;
 use crate::format::remote::ChunkTable;
+use crate::io::background::Work;
+use crate::io::drive_budget::DriveBudget;
 use crate::io::process::affinity;
 use crate::log::datadir::REMOTE_CACHE_DIR;
 use crate::messages::chunk_index::ChunkIndex;
@@ -24,6 +26,7 @@ use crate::messages::downloads::{Download, DownloadLink, DownloadOrder, Download
 use crate::server::config::ServerConfig;
 use crate::server::config::remote::RemoteConfig;
 use crate::server::error::RunError;
+use crate::shard::DriveSetup;
 use crate::throttle::log_seldom;
 
 /// Threads that check and write chunks, and resolve the store's name.
@@ -44,6 +47,7 @@ impl Downloader {
     pub fn start(
         config: &ServerConfig,
         data_dir: &Path,
+        drives: &[DriveSetup],
         counters: &Arc<StoreCounters>,
     ) -> Result<Option<Downloader>, RunError> {
         let Some(remote) = config.remote() else {
@@ -59,7 +63,7 @@ impl Downloader {
             .thread_name("download-file")
             .build()
             .map_err(|e| failed(e.to_string()))?;
-        let (link, serving) = prepare(config, &remote, data_dir, &store);
+        let (link, serving) = prepare(config, &remote, data_dir, drives, &store);
         let (stop, mut stopped) = tokio::sync::watch::channel(false);
         let run = move || {
             affinity::lower_priority();
@@ -93,10 +97,16 @@ pub(super) fn prepare(
     config: &ServerConfig,
     remote: &RemoteConfig,
     data_dir: &Path,
+    drives: &[DriveSetup],
     store: &Store,
 ) -> (DownloadLink, impl Future<Output = ()> + Send + use<>) {
     let (dir, downloads_max) = (data_dir.join(REMOTE_CACHE_DIR), config.memory.downloads_max);
     remove_cache(&dir);
+    let source = Source {
+        store: store.clone(),
+        hedge: Hedge::default(),
+        budget: DriveSetup::budget_of(drives, &dir),
+    };
     let (orders, inbox) = unbounded_channel();
     let link = DownloadLink {
         orders,
@@ -105,7 +115,7 @@ pub(super) fn prepare(
         memory_bytes_max: config.memory.chunk_index_bytes,
         prefetches_max: downloads_max,
     };
-    (link, serve(store.clone(), inbox, downloads_max))
+    (link, serve(source, inbox, downloads_max))
 }
 
 /// The descriptors that the thread needs: sockets, files being written, and the runtime's own.
@@ -140,9 +150,17 @@ impl SpareBuffers {
     }
 }
 
+/// What all downloads share.
+struct Source {
+    store: Store,
+    hedge: Hedge,
+    /// The budget of the drive that has the cache.
+    budget: Option<Arc<DriveBudget>>,
+}
+
 /// Runs up to `downloads_max` downloads at once, in the order in which they were asked for.
-async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downloads_max: usize) {
-    let shared = Arc::new((store, Semaphore::new(downloads_max), Hedge::default()));
+async fn serve(source: Source, mut orders: UnboundedReceiver<DownloadOrder>, downloads_max: usize) {
+    let shared = Arc::new((source, Semaphore::new(downloads_max)));
     let mut running = Weak::new();
     while let Some(order) = orders.recv().await {
         match order {
@@ -152,9 +170,9 @@ async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downl
                 let spare: Arc<SpareBuffers> = running.upgrade().unwrap_or_default();
                 running = Arc::downgrade(&spare);
                 tokio::spawn(async move {
-                    let (store, permits, hedge) = &*shared;
+                    let (source, permits) = &*shared;
                     let _permit = permits.acquire().await;
-                    reply.send(get_checked(store, hedge, &spare, &download).await);
+                    reply.send(get_checked(source, &spare, &download).await);
                 });
             }
         }
@@ -162,20 +180,13 @@ async fn serve(store: Store, mut orders: UnboundedReceiver<DownloadOrder>, downl
 }
 
 /// Downloads a damaged object a second time, because the network may have damaged it.
-async fn get_checked(
-    store: &Store,
-    hedge: &Hedge,
-    spare: &SpareBuffers,
-    download: &Download,
-) -> Downloaded {
-    let result = match get(store, hedge, spare, download).await {
-        Err(error) if error.kind == StoreErrorKind::Invalid => {
-            get(store, hedge, spare, download).await
-        }
+async fn get_checked(source: &Source, spare: &SpareBuffers, download: &Download) -> Downloaded {
+    let result = match get(source, spare, download).await {
+        Err(error) if error.kind == StoreErrorKind::Invalid => get(source, spare, download).await,
         result => result,
     };
     result.unwrap_or_else(|error| {
-        log_seldom!(warn, "downloading {}/{}: {error}", store.url(), download.object());
+        log_seldom!(warn, "downloading {}/{}: {error}", source.store.url(), download.object());
         let is_lost = matches!(error.kind, StoreErrorKind::Invalid | StoreErrorKind::NotFound);
         let advice =
             if is_lost { "; `ringlog remote verify --deep` checks the bucket" } else { "" };
@@ -184,8 +195,7 @@ async fn get_checked(
 }
 
 async fn get(
-    store: &Store,
-    hedge: &Hedge,
+    Source { store, hedge, budget }: &Source,
     spare: &SpareBuffers,
     download: &Download,
 ) -> Result<Downloaded, StoreError> {
@@ -201,7 +211,11 @@ async fn get(
         Download::Chunk { object, range, crc, path } => {
             let request = || store.get_range_into(&object, range.clone(), spare.take());
             let chunk = hedge.run(request).await?;
-            let saving = blocking(move || (save(&chunk, range, crc, path), chunk));
+            let budget = budget.clone();
+            let saving = blocking(move || {
+                let _turn = budget.map(|it| it.await_turn(Work::Fetch, chunk.len() as u64));
+                (save(&chunk, range, crc, path), chunk)
+            });
             let (saved, buffer) = saving.await.map_err(|error| local(error.to_string()))?;
             spare.put(buffer);
             saved.map(Downloaded::Chunk)

@@ -62,7 +62,8 @@ impl SimulatedTiering {
         let store = open();
         let runtime = Builder::new_current_thread().build().map_err(|error| error.to_string())?;
         let (host, tasks) = (SimulatedHost::new(world), LocalSet::new());
-        let (link, serving) = host.enter(|| download::prepare(config, &remote, first_dir, &store));
+        let (link, serving) =
+            host.enter(|| download::prepare(config, &remote, first_dir, &[], &store));
         let (large_max, control) = (config.memory.large_uploads_max, to_control);
         let params = UploadParams {
             config: remote,

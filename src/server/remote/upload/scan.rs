@@ -5,7 +5,6 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -16,7 +15,8 @@ use crate::format::checksum::Crc32c;
 use crate::format::damage::Suspect;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow};
 use crate::format::stored;
-use crate::io::drive_budget::{DriveBudget, POLL_INTERVAL};
+use crate::io::background::Work;
+use crate::io::drive_budget::DriveBudget;
 use crate::messages::upload::LogView;
 use crate::server::remote::host::{LocalFile, host};
 use crate::server::remote::store::PART_BYTES;
@@ -68,12 +68,7 @@ struct FilePrefix<'a> {
 
 impl ReadAt for FilePrefix<'_> {
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize> {
-        let mut permit = None;
-        while let Some(budget) = self.budget
-            && !budget.admit(&mut permit, into.len() as u64, crate::io::now())
-        {
-            std::thread::sleep(Duration::from_micros(POLL_INTERVAL.0));
-        }
+        let _turn = self.budget.map(|budget| budget.await_turn(Work::Upload, into.len() as u64));
         let bytes = pos..pos + into.len() as u64;
         self.file.read_at(into, pos).inspect_err(|error| report_read_error(self.path, bytes, error))
     }
@@ -278,7 +273,7 @@ mod tests {
         let (budget, mut permit, began) = (DriveBudget::new(1), None, now());
         budget.note_small_append(began);
         assert!(budget.admit(&mut permit, 64 << 20, began));
-        let drives = [DriveSetup { dirs: vec![data_dir.path().into()], budget }];
+        let drives = [DriveSetup::new(vec![data_dir.path().into()], budget)];
         let range =
             LogRange { path, bytes: 0..1000, offsets: 0..1, is_direct: false, epochs: Vec::new() };
         scan(&range, &drives, |_| true).unwrap();

@@ -22,6 +22,8 @@ pub struct JournalConfig {
     /// A log flushes in place once it has been the only one with appends for this long. One
     /// `fdatasync` is no slower than a commit, and writes the bytes only once.
     pub sole_writer_after: Option<Micros>,
+    /// Commits are made in place while the drive's bandwidth is the limit.
+    pub saves_bandwidth: bool,
 }
 
 impl Default for JournalConfig {
@@ -34,6 +36,7 @@ impl Default for JournalConfig {
             write_behind_logs: 4,
             checkpoint_interval: Micros(10_000_000),
             sole_writer_after: Some(Micros(1_000_000)),
+            saves_bandwidth: true,
         }
     }
 }

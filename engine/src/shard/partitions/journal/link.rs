@@ -25,6 +25,10 @@ pub(in crate::shard::partitions) struct JournalLink {
     pub(super) stagger: u8,
     pub(super) is_waiting: bool,
     pub(super) is_deferred: bool,
+    /// The log waits for a commit in place, with this many bytes.
+    pub(super) is_gathering: bool,
+    pub(super) gathered_bytes: u64,
+    pub(super) is_committing_in_place: bool,
     /// The log is in the checkpoint's queue, or is being flushed for it.
     pub(super) is_dirty: bool,
     /// The number of offered appends that the group commit delay knows of.

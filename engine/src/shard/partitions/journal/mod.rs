@@ -4,6 +4,7 @@
 //! | File            | Purpose                                                   |
 //! |-----------------|-----------------------------------------------------------|
 //! | `commit.rs`     | gathers the logs' entries into one durable write          |
+//! | `in_place.rs`   | commits without the journal, to save the drive's bandwidth |
 //! | `files.rs`      | creates, retires and reuses the journal's files           |
 //! | `remains.rs`    | knows which retired commits a file still has              |
 //! | `checkpoint.rs` | paces the flushes of the logs that let a file be retired  |
@@ -19,6 +20,7 @@ mod checkpoint;
 mod commit;
 mod config;
 mod files;
+mod in_place;
 mod remains;
 
 use std::collections::VecDeque;
@@ -28,11 +30,12 @@ use super::Slots;
 use super::free_space::FreeSpace;
 use super::open_partition::OpenPartition;
 use crate::format::journal::PartitionKey;
-use crate::io::{Completion, Errno, Io, Outcome};
+use crate::io::{Completion, Errno, Io, Op, Outcome, WriteHow};
 use crate::log::{JournalMode, Partition};
 use crate::messages::PartitionSpec;
 use crate::metadata::catalogue::Catalogue;
 use crate::metrics::counters::Counters;
+use crate::policy::bandwidth::Transfers;
 use crate::policy::route::ShardLoad;
 use crate::policy::write_behind::WriteBehind;
 use crate::shard::context::Context;
@@ -41,6 +44,7 @@ use crate::types::{Micros, Offset};
 use checkpoint::CheckpointPacer;
 use commit::{Committer, Planned};
 use files::{Demand, JournalFiles};
+use in_place::InPlaceCommitter;
 use link::JournalLink;
 
 pub use config::JournalConfig;
@@ -62,6 +66,7 @@ fn linked(
 struct Journal {
     index: usize,
     committer: Committer,
+    in_place: InPlaceCommitter,
     files: JournalFiles,
     pacer: CheckpointPacer,
     /// The slots of the logs that are being flushed for the checkpoint.
@@ -76,6 +81,7 @@ struct Journal {
     is_wanted: bool,
     /// The data directory's index in [`FreeSpace`].
     dir: usize,
+    drive: usize,
     /// The slot with the latest append, and the time from which it counts as the sole writer.
     last_writer: Option<(u32, Micros)>,
 }
@@ -109,10 +115,12 @@ impl Journals {
         let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
         let index = known.unwrap_or(self.journals.len());
         if known.is_none() {
+            let drive = cx.disk.find(&spec.dir);
             let is_listed = self.flushed_commit_dirs.iter().any(|dir| dir == data_dir);
             self.journals.push(Journal {
                 index,
                 committer: Committer::new(index, is_listed),
+                in_place: InPlaceCommitter::new(index),
                 files: JournalFiles::new(data_dir, cx.config.id.0, config),
                 pacer: CheckpointPacer::new(&config, spec.settings.log.direct),
                 flushing: Vec::new(),
@@ -121,6 +129,7 @@ impl Journals {
                 excess_bytes: 0,
                 is_wanted: false,
                 dir,
+                drive,
                 last_writer: None,
             });
         }
@@ -146,6 +155,8 @@ impl Journals {
             link.key = Some(key);
         }
         let has_remote_acks = partition.has_remote_acks();
+        let is_bandwidth_limited = cx.disk.is_bandwidth_limited(partition.drive());
+        partition.log_mut().set_bandwidth_limited(is_bandwidth_limited);
         let (Some(config), Some((log, link))) = (&self.config, partition.journaled()) else {
             return;
         };
@@ -163,6 +174,7 @@ impl Journals {
             journal.last_writer.is_some_and(|(last, at)| last == slot && now >= at);
         let (limits, entries) = (journal.write_behind.as_ref(), journal.committer.recent_entries());
         let load = ShardLoad {
+            is_bandwidth_limited: is_bandwidth_limited && config.saves_bandwidth,
             is_sole_writer,
             lacks_descriptors,
             has_frequent_commits: limits.is_some_and(|it| entries >= it.entries_min),
@@ -189,7 +201,14 @@ impl Journals {
             }
             journal.is_wanted = true;
         }
-        if log.has_deferred_writes() && !std::mem::replace(&mut link.is_deferred, true) {
+        let gathered_bytes = log.gathered_bytes();
+        let counted = std::mem::replace(&mut link.gathered_bytes, gathered_bytes);
+        if gathered_bytes > 0 {
+            journal.in_place.note_gathered(gathered_bytes.saturating_sub(counted));
+            if !std::mem::replace(&mut link.is_gathering, true) {
+                journal.in_place.push(slot);
+            }
+        } else if log.has_deferred_writes() && !std::mem::replace(&mut link.is_deferred, true) {
             journal.deferred.push_back((slot, now));
         }
         link.unpin(&mut journal.files, log.flushed_end());
@@ -222,6 +241,10 @@ impl Journals {
     ) {
         for journal in &mut self.journals {
             journal.plan_commit(cx, slots, &mut self.changed);
+            if !journal.in_place.is_idle() {
+                let commits = journal.in_place.plan(slots, &mut self.changed, cx.events.now());
+                cx.metrics.count(|sum| sum.in_place_commits += commits);
+            }
             if !journal.deferred.is_empty() {
                 if journal.write_behind.is_some_and(|it| it.writes_all(cx.pool.in_use())) {
                     journal.excess_bytes = u64::MAX;
@@ -304,6 +327,8 @@ impl Journal {
             Planned::Write(op) => {
                 let last = self.committer.last();
                 self.pacer.count_commit(last.bytes);
+                let transfers = Transfers { journal_bytes: last.bytes, ..Transfers::default() };
+                cx.disk.count(self.drive, &transfers);
                 let is_short =
                     self.write_behind.is_some_and(|it| it.writes_early(cx.pool.in_use()));
                 self.excess_bytes = if is_short { 2 * last.bytes } else { 0 };
@@ -391,6 +416,11 @@ impl Journal {
         };
         let commit_bytes = || self.committer.expected_bytes(slots);
         if let Some(op) = self.files.plan(demand, commit_bytes, cx.pool, now) {
+            if let Op::Write { bufs, how: WriteHow::Ahead, .. } = &op
+                && !self.files.is_erasing()
+            {
+                cx.metrics.count(|sum| sum.zero_fill_bytes += bufs.len() as u64);
+            }
             cx.events.submit(op, Label::JournalFile(self.index as u16));
         }
         self.is_wanted &= !self.committer.is_idle() || !self.files.is_idle();
@@ -399,7 +429,8 @@ impl Journal {
     fn next_deadline(&self) -> Micros {
         let checkpoint = self.pacer.next_deadline(self.flushing.len());
         let files = self.files.next_deadline();
-        self.committer.next_deadline().min(self.deferred_deadline()).min(checkpoint).min(files)
+        let commit = self.committer.next_deadline().min(self.in_place.next_deadline());
+        commit.min(self.deferred_deadline()).min(checkpoint).min(files)
     }
 
     /// A failed write is never retried. The logs have their bytes, and flush them in place.

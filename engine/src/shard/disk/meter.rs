@@ -1,0 +1,82 @@
+//! Sums up what all shards give one drive, and asks `policy::bandwidth` about each window of that.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+
+use crate::io::drive_budget::DriveBudget;
+use crate::policy::bandwidth::{BandwidthRule, DriveWindow, Transfers, WINDOW};
+use crate::types::Micros;
+
+#[derive(Debug, Default)]
+pub struct DriveMeter {
+    is_bandwidth_limited: AtomicBool,
+    window_began_us: AtomicU64,
+    /// The fields of the window's [`Transfers`].
+    journal_bytes: AtomicU64,
+    in_place_bytes: AtomicU64,
+    segment_bytes: AtomicU64,
+    zero_bytes: AtomicU64,
+    flushes: AtomicU64,
+    /// No shard waits for this lock: one that finds it taken leaves the window to its holder.
+    judge: Mutex<Judge>,
+}
+
+#[derive(Debug, Default)]
+struct Judge {
+    rule: BandwidthRule,
+    behind_sum: Micros,
+    /// A simulation has taken the decision over.
+    is_overruled: bool,
+}
+
+impl DriveMeter {
+    #[inline]
+    pub fn is_bandwidth_limited(&self) -> bool {
+        self.is_bandwidth_limited.load(Relaxed)
+    }
+
+    /// Replaces the rule's decisions, so that a simulation can change the route at any moment.
+    #[cfg(feature = "unstable-internals")]
+    pub fn overrule(&self, is_bandwidth_limited: bool) {
+        self.judge.lock().expect("the rule does not panic").is_overruled = true;
+        self.is_bandwidth_limited.store(is_bandwidth_limited, Relaxed);
+    }
+
+    pub(super) fn add(&self, transfers: &Transfers) {
+        let Transfers { journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes } =
+            *transfers;
+        for (sum, part) in [
+            (&self.journal_bytes, journal_bytes),
+            (&self.in_place_bytes, in_place_bytes),
+            (&self.segment_bytes, segment_bytes),
+            (&self.zero_bytes, zero_bytes),
+            (&self.flushes, flushes),
+        ] {
+            if part > 0 {
+                sum.fetch_add(part, Relaxed);
+            }
+        }
+    }
+
+    /// Call this when a timed append has become durable.
+    pub(super) fn end_window_if_due(&self, budget: &DriveBudget, now: Micros) {
+        let length = now.since(Micros(self.window_began_us.load(Relaxed)));
+        let Some(Ok(mut judge)) = (length >= WINDOW).then(|| self.judge.try_lock()) else { return };
+        self.window_began_us.store(now.0, Relaxed);
+        let transfers = Transfers {
+            journal_bytes: self.journal_bytes.swap(0, Relaxed),
+            in_place_bytes: self.in_place_bytes.swap(0, Relaxed),
+            segment_bytes: self.segment_bytes.swap(0, Relaxed),
+            zero_bytes: self.zero_bytes.swap(0, Relaxed),
+            flushes: self.flushes.swap(0, Relaxed),
+        };
+        let (behind_sum, spare_bytes) = (budget.lag().behind_sum(), budget.take_spare_bytes());
+        let behind = behind_sum.since(std::mem::replace(&mut judge.behind_sum, behind_sum));
+        let window = DriveWindow { length, behind, spare_bytes, transfers };
+        let is_limited = judge.rule.judge(window, now);
+        tracing::trace!(is_limited, ?window, "a drive's window has ended");
+        if !judge.is_overruled {
+            self.is_bandwidth_limited.store(is_limited, Relaxed);
+        }
+    }
+}

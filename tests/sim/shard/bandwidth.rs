@@ -1,0 +1,101 @@
+//! A drive whose bandwidth is the limit gets each byte once, and its appends go before other work.
+
+use std::cell::Cell;
+use std::rc::Rc;
+
+use ringlog_engine::format::batch::Codec;
+use ringlog_engine::io::Op;
+use ringlog_engine::io::background::Work;
+use ringlog_engine::io::drive_budget::{BackgroundTurn, DriveBudget, QUANTUM_BYTES, Transfer};
+use ringlog_engine::io::send_path::SendPath;
+use ringlog_engine::shard::JournalConfig;
+use ringlog_wire::types::{AckLevel, Micros};
+
+use super::harness::{Setup, SimShard, partition_dir};
+use super::offloaded::timed_batch;
+use super::{SEED, ask, lens, part};
+
+#[test]
+fn gathered_appends_are_written_once_and_outlast_a_power_cut() {
+    for direct in [false, true] {
+        let setup =
+            Setup { journal: Some(JournalConfig::default()), partitions: 8, ..Setup::default() };
+        let setup = setup.log(|log| log.direct = direct);
+        let mut server = SimShard::create(SEED, &setup);
+        let (mut wire, records) = (server.connect(), timed_batch(4, Codec::None));
+        server.meter.overrule(true);
+        for _ in 0..5 {
+            let handles = server.handles.repeat(3);
+            handles.iter().for_each(|it| _ = wire.produce(*it, AckLevel::Policy, &records));
+            handles.iter().for_each(|_| assert!(server.response(&mut wire).header.is_ok()));
+        }
+        let counters = server.counters();
+        assert_eq!((counters.journal_bytes, counters.zero_fill_bytes), (0, 0));
+        assert_eq!(counters.appends_gathered, 5 * 3 * 8);
+        assert!(counters.flushes <= 2 * 5 * 8, "{} flushes", counters.flushes);
+        server.world.power_cut();
+        let mut server = SimShard::serve(server.world.clone(), &setup, false);
+        let mut wire = server.connect();
+        let parts = Vec::from_iter(server.handles.iter().map(|it| part(*it, 0, 1 << 20)));
+        let response = server.call(&mut wire, &ask(&parts, 8 << 20, 1, 0));
+        assert_eq!(lens(&response), [5 * 3 * records.len(); 8]);
+    }
+}
+
+/// Runs commits of 4 MiB, each for 100 ms and without a pause, beside `work`. One in `backlog_part`
+/// of their bytes adds to its backlog. Returns its percentage of the appended bytes.
+fn share_beside_a_flood(work: Work, backlog_part: u64) -> u64 {
+    let (budget, mut turn) = (DriveBudget::new(QUANTUM_BYTES), BackgroundTurn::default());
+    let (transfer, mut transfers) = (Transfer { work, bytes: QUANTUM_BYTES, fits_window: true }, 0);
+    for began in (0..100).map(|commit| Micros::from_ms(100 * commit)) {
+        assert!(budget.begin_timing(began));
+        budget.count_appended(4 << 20);
+        budget.count_backlog(work, (4 << 20) / backlog_part);
+        while budget.admit_background(&mut turn, transfer, began.plus(Micros::from_ms(50))) {
+            transfers += 1;
+            assert!(transfers < 100_000, "it does not give way");
+        }
+        budget.end_timing(began.plus(Micros::from_ms(100)));
+    }
+    transfers * QUANTUM_BYTES / (4 << 20)
+}
+
+#[test]
+fn background_work_gives_way_to_a_flood_but_outruns_its_own_backlog() {
+    for work in [Work::Fetch, Work::Compaction, Work::Upload] {
+        assert!((20..30).contains(&share_beside_a_flood(work, u64::MAX)), "{work:?}");
+    }
+    assert!(share_beside_a_flood(Work::Compaction, 1) > 300);
+    assert!(share_beside_a_flood(Work::Upload, 1) > 200);
+}
+
+#[test]
+fn records_that_leave_the_cache_in_a_response_are_loaded_and_checked_before_their_send() {
+    let paths = [SendPath::Send, SendPath::Sendfile, SendPath::RingSplice];
+    for (path, is_damaged) in paths.into_iter().flat_map(|path| [(path, false), (path, true)]) {
+        let setup = Setup { fetch_path: Some(path), ..Setup::default() };
+        let mut server = SimShard::create(SEED, &setup);
+        let (handle, mut wire) = (server.handles[0], server.connect());
+        let records = timed_batch(700, Codec::None);
+        (0..4).for_each(|_| _ = server.produce(&mut wire, handle, &records));
+        wire.send(&ask(&[part(handle, 0, 4 << 20)], 4 << 20, 1, 0));
+        server.run_us(50_000);
+        server.world.faults(|faults| faults.is_resident = false);
+        if is_damaged {
+            let file = partition_dir(0).join(format!("{:020}.log", 0));
+            assert!(server.world.flip(file, 4 * records.len() as u64 - 9, 1));
+        }
+        let loads = Rc::new(Cell::new(0));
+        let seen = Rc::clone(&loads);
+        let count =
+            move |op: &Op| seen.set(seen.get() + u32::from(matches!(op, Op::ReadAhead { .. })));
+        server.world.observe_ops(count);
+        let response = (0..5_000).find_map(|_| {
+            server.run_us(100);
+            wire.poll()
+        });
+        assert!(loads.get() > 0, "{path:?}");
+        let expected = (!is_damaged).then(|| vec![4 * records.len()]);
+        assert_eq!(response.map(|it| lens(&it)), expected, "{path:?}");
+    }
+}
