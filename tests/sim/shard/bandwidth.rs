@@ -8,6 +8,7 @@ use ringlog_engine::io::Op;
 use ringlog_engine::io::background::Work;
 use ringlog_engine::io::drive_budget::{BackgroundTurn, DriveBudget, QUANTUM_BYTES, Transfer};
 use ringlog_engine::io::send_path::SendPath;
+use ringlog_engine::io::sim::{FaultEffect, On};
 use ringlog_engine::shard::JournalConfig;
 use ringlog_wire::types::{AckLevel, Micros};
 
@@ -98,4 +99,29 @@ fn records_that_leave_the_cache_in_a_response_are_loaded_and_checked_before_thei
         let expected = (!is_damaged).then(|| vec![4 * records.len()]);
         assert_eq!(response.map(|it| lens(&it)), expected, "{path:?}");
     }
+}
+
+#[test]
+fn a_commit_in_place_never_waits_for_an_append_whose_turn_comes_after_it() {
+    let journal = Some(JournalConfig::default());
+    let setup = Setup { journal, partitions: 3, ..Setup::default() }.log(|log| log.direct = true);
+    let mut server = SimShard::create(SEED, &setup);
+    server.meter.overrule(true);
+    let (mut wire, records) = (server.connect(), timed_batch(600, Codec::None));
+    // A log learns its route when it is planned.
+    for handle in server.handles.clone() {
+        server.produce(&mut wire, handle, &timed_batch(1, Codec::None));
+    }
+    // The large appends all arrive during this commit, and so share the next one.
+    server
+        .world
+        .faults(|faults| faults.plan(On::Fdatasync, "t-0/", 1, FaultEffect::DelayUs(60_000)));
+    wire.produce(server.handles[0], AckLevel::Policy, &timed_batch(1, Codec::None));
+    server.run_us(2_000);
+    let began = server.world.now();
+    server.budget.note_small_append(began);
+    server.handles.iter().for_each(|it| _ = wire.produce(*it, AckLevel::Policy, &records));
+    (0..4).for_each(|_| assert!(server.response(&mut wire).header.is_ok()));
+    let took = server.world.now().since(began);
+    assert!(took < Micros::from_ms(200), "it has waited for the budget's end: {took:?}");
 }

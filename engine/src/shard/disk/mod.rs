@@ -95,6 +95,8 @@ pub(super) struct OpOwner<'a> {
     pub handle: Handle,
     pub dir: &'a Path,
     pub log: &'a Partition,
+    /// The appends of other logs wait for this one, whose turn may in turn depend on theirs.
+    pub is_committing_in_place: bool,
 }
 
 /// A shard's queue for one drive.
@@ -131,7 +133,7 @@ impl Drive {
             Op::Write { how, .. } => *how == WriteHow::Durable || log.config().direct,
             op => matches!(op, Op::Fdatasync { .. }),
         };
-        if self.appends.holds_back(handle) && reaches_drive() {
+        if self.appends.holds_back(handle) && !owner.is_committing_in_place && reaches_drive() {
             self.held.push(op);
             self.held_at = events.now();
         } else {

@@ -203,7 +203,13 @@ impl OpenPartition {
 
     #[inline]
     pub(super) fn as_op_owner(&self) -> OpOwner<'_> {
-        OpOwner { drive: self.drive, handle: self.handle, dir: &self.spec.dir, log: &self.log }
+        OpOwner {
+            is_committing_in_place: self.link().is_some_and(JournalLink::is_committing_in_place),
+            drive: self.drive,
+            handle: self.handle,
+            dir: &self.spec.dir,
+            log: &self.log,
+        }
     }
 
     /// Notes a write, and returns true if the page in which it begins may have left the page cache.

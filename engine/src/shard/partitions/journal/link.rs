@@ -53,6 +53,10 @@ impl JournalLink {
         prefetch_back(&self.pins);
     }
 
+    pub fn is_committing_in_place(&self) -> bool {
+        self.is_committing_in_place
+    }
+
     pub fn is_committing(&self) -> bool {
         self.entries_in_flight > 0
     }
