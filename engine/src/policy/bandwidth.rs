@@ -29,6 +29,11 @@ const JUDGED_LENGTH_MIN: Micros = Micros(550_000);
 /// The percentages of the journal's throughput that a trial must reach, and later keep.
 const GAIN_PERCENT: u64 = 105;
 const KEPT_PERCENT: u64 = 90;
+/// One window below this percentage ends a trial, unless long commits have made it too coarse.
+const LOSS_PERCENT: u64 = 80;
+const FINE_WINDOW_MAX: Micros = Micros(WINDOW.0 + WINDOW.0 / 8);
+/// The pause after such a trial is at least this long.
+const BACKOFF_AFTER_LOSS: Micros = Micros(32_000_000);
 /// With smaller flushes, partial blocks and metadata cost more than the journal does.
 const FLUSH_BYTES_MIN: u64 = 8 << 10;
 /// The journal is measured again after this long, because a stall may have spoilt its result.
@@ -164,6 +169,11 @@ impl BandwidthRule {
             *self = BandwidthRule::default();
         } else if is_calm {
             self.recent = None;
+        } else if let Limit::Trial(rate) = self.limit
+            && window.length <= FINE_WINDOW_MAX
+            && per_second(window.transfers.segment_bytes, window.length) < rate / 100 * LOSS_PERCENT
+        {
+            self.back_off(BACKOFF_AFTER_LOSS, now);
         } else if let Some(recent) = &mut self.recent {
             *recent = recent.followed_by(&window);
             let recent = *recent;
@@ -192,13 +202,13 @@ impl BandwidthRule {
             }
             Limit::Bandwidth(_) if now >= self.change_at => *self = BandwidthRule::default(),
             Limit::Bandwidth(rate) if reaches(KEPT_PERCENT, rate) => {}
-            Limit::Trial(_) | Limit::Bandwidth(_) => {
-                let [first, longest] = BACKOFF;
-                self.backoff = Micros(4 * self.backoff.0).clamp(first, longest);
-                (self.limit, self.recent) = (Limit::Latency, None);
-                self.change_at = now.plus(self.backoff);
-            }
+            Limit::Trial(_) | Limit::Bandwidth(_) => self.back_off(BACKOFF[0], now),
         }
+    }
+
+    fn back_off(&mut self, shortest: Micros, now: Micros) {
+        self.backoff = Micros(4 * self.backoff.0).clamp(shortest, BACKOFF[1]);
+        (self.limit, self.recent, self.change_at) = (Limit::Latency, None, now.plus(self.backoff));
     }
 }
 
@@ -264,6 +274,11 @@ mod tests {
     #[test]
     fn a_drive_that_limits_its_operations_keeps_the_journal() {
         assert!(Drive::default().run(300, |is_limited| window(is_limited, 200, 40)) <= 2);
+    }
+
+    #[test]
+    fn a_trial_that_clearly_loses_costs_one_window_in_half_a_minute() {
+        assert_eq!(Drive::default().run(25, |is_limited| window(is_limited, 200, 25)), 1);
     }
 
     #[test]
