@@ -179,7 +179,7 @@ const FAILOVER_SITUATIONS: &[&str] = &[
     "switches to remote acks",
 ];
 
-const SEEDS: Range<u64> = 0..20;
+const SEEDS: Range<u64> = 0..31;
 /// Processes that one seed starts and stops.
 const PROCESSES: usize = 6;
 /// Random actions of one process.
