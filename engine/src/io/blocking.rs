@@ -83,7 +83,8 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     }
 
     /// Makes the cleaner's reads and writes give way to the durable appends of a drive. Each write
-    /// is then flushed, or the next append would pay for it, so it can fail as a flush does.
+    /// is then flushed, or the next append would pay for it, so it can fail as a flush does. While
+    /// bulk appends are behind, it only starts its write-back.
     pub fn set_budget(&mut self, budget: Option<Arc<DriveBudget>>) {
         self.budget = budget;
     }

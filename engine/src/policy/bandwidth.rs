@@ -79,7 +79,7 @@ impl Transfers {
     }
 }
 
-/// What a drive was seen to do.
+/// The measurements of one drive over a window of time, from which the rule decides.
 #[derive(Copy, Clone, Debug, Default)]
 pub(crate) struct DriveWindow {
     pub length: Micros,

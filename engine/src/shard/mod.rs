@@ -50,9 +50,9 @@
 //! A is *in place*. B, the *journal*, takes small appends under the policy `group` while several
 //! logs are written. `Route` divides both further. B writes the segment too, before or after the
 //! commit, but its ack waits only for the commit. Under `os`, and with `RWF_DSYNC`, the ack follows
-//! A's write. While the drive's bandwidth is the limit, B's appends take A's steps instead, at the
-//! moments that `partitions/journal/in_place.rs` chooses for all logs together.
-//! With `remote.acks`, `produce/remote_acks.rs` holds it until the bucket has a copy.
+//! A's write. With `remote.acks`, `produce/remote_acks.rs` holds it until the bucket has a copy.
+//! While the drive's bandwidth is the limit, B's appends take A's steps instead, at the moments
+//! that `partitions/journal/in_place.rs` chooses for all logs together.
 //!
 //! A fetch goes from `requests/` through `fetch/locate.rs`, `fetch/source.rs` and `fetch/reply.rs`.
 //!

@@ -150,7 +150,7 @@ impl SpareBuffers {
     }
 }
 
-/// What all downloads share.
+/// The store that downloads read from, and the state that paces their requests and their writes.
 struct Source {
     store: Store,
     hedge: Hedge,
