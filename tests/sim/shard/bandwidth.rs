@@ -4,13 +4,15 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use ringlog_engine::format::batch::Codec;
-use ringlog_engine::io::Op;
 use ringlog_engine::io::background::Work;
 use ringlog_engine::io::drive_budget::{BackgroundTurn, DriveBudget, QUANTUM_BYTES, Transfer};
 use ringlog_engine::io::send_path::SendPath;
 use ringlog_engine::io::sim::{FaultEffect, On};
+use ringlog_engine::io::{Op, WriteHow};
+use ringlog_engine::messages::ToShard;
 use ringlog_engine::shard::JournalConfig;
-use ringlog_wire::types::{AckLevel, Micros};
+use ringlog_wire::protocol::offsets::DeleteRecordsRequest;
+use ringlog_wire::types::{AckLevel, Micros, Offset};
 
 use super::harness::{Setup, SimShard, partition_dir};
 use super::offloaded::timed_batch;
@@ -73,18 +75,28 @@ fn background_work_gives_way_to_a_flood_but_outruns_its_own_backlog() {
 #[test]
 fn records_that_leave_the_cache_in_a_response_are_loaded_and_checked_before_their_send() {
     let paths = [SendPath::Send, SendPath::Sendfile, SendPath::RingSplice];
-    for (path, is_damaged) in paths.into_iter().flat_map(|path| [(path, false), (path, true)]) {
+    for (path, case) in paths.into_iter().flat_map(|path| (0..4).map(move |case| (path, case))) {
+        let (is_damaged, is_deleted) = (case % 2 == 1, case >= 2);
+        let records = timed_batch(700, Codec::None);
         let setup = Setup { fetch_path: Some(path), ..Setup::default() };
+        let setup = setup.log(|log| log.segment_bytes = 4 * records.len() as u64);
         let mut server = SimShard::create(SEED, &setup);
         let (handle, mut wire) = (server.handles[0], server.connect());
-        let records = timed_batch(700, Codec::None);
-        (0..4).for_each(|_| _ = server.produce(&mut wire, handle, &records));
+        (0..5).for_each(|_| _ = server.produce(&mut wire, handle, &records));
         wire.send(&ask(&[part(handle, 0, 4 << 20)], 4 << 20, 1, 0));
         server.run_us(50_000);
         server.world.faults(|faults| faults.is_resident = false);
-        if is_damaged {
-            let file = partition_dir(0).join(format!("{:020}.log", 0));
-            assert!(server.world.flip(file, 4 * records.len() as u64 - 9, 1));
+        let file = partition_dir(0).join(format!("{:020}.log", 0));
+        assert!(!is_damaged || server.world.flip(&file, 4 * records.len() as u64 - 9, 1));
+        if is_deleted {
+            let before = 4 * 700;
+            let mut admin = server.connect();
+            admin.send(&DeleteRecordsRequest { handle, before });
+            server.run_us(1_000);
+            server.mail.send(ToShard::StartSaved(handle, Offset::new(before)));
+            server.world.advance(Micros::from_ms(300_000));
+            server.run_us(10_000);
+            assert_eq!(server.counters().segments_deleted, 1);
         }
         let loads = Rc::new(Cell::new(0));
         let seen = Rc::clone(&loads);
@@ -95,9 +107,9 @@ fn records_that_leave_the_cache_in_a_response_are_loaded_and_checked_before_thei
             server.run_us(100);
             wire.poll()
         });
-        assert!(loads.get() > 0, "{path:?}");
+        assert!(loads.get() > 0, "{path:?} {case}");
         let expected = (!is_damaged).then(|| vec![4 * records.len()]);
-        assert_eq!(response.map(|it| lens(&it)), expected, "{path:?}");
+        assert_eq!(response.map(|it| lens(&it)), expected, "{path:?} {case}");
     }
 }
 

@@ -8,7 +8,8 @@ use std::path::PathBuf;
 
 use super::LogRef;
 use super::walk::{BatchWalk, GapDoubt, HeaderScan, SCAN_BYTES, scan_headers};
-use crate::format::batch_check::BatchCheck;
+use crate::format::batch_check::{BatchCheck, CheckScope};
+use crate::format::checkpoint::EpochStart;
 use crate::io::{Errno, FileId};
 use crate::log::damage::Damage;
 use crate::log::lookup::isolation::View;
@@ -40,11 +41,21 @@ pub struct FileRange {
     pub is_checked: bool,
     /// The time at which the first batch was appended, if it is one of the newest. Otherwise 0.
     pub appended_at: Micros,
+    /// The end of a batch at or after the end of the range, and an offset that none before reaches.
+    pub stop_pos: u64,
+    pub stop_offset: i64,
 }
 
 impl FileRange {
     pub fn is_remote(&self) -> bool {
         self.generation.is_none()
+    }
+
+    /// A check of the whole range that needs only its file, which may outlive its segment or chunk.
+    pub(crate) fn check(&self, epochs: Vec<EpochStart>) -> BatchCheck {
+        let (bytes, end_pos, end) =
+            (self.pos..self.pos + self.len, self.stop_pos, self.stop_offset);
+        BatchCheck::new(CheckScope { bytes, next: None, end_pos, end, epochs })
     }
 }
 
@@ -395,6 +406,8 @@ impl OffsetLookup {
             generation: Some(log.segments.generation()),
             is_checked: segment.unchecked().first_in(pos..pos + len).is_none(),
             appended_at: Micros(0),
+            stop_pos: stop,
+            stop_offset: segment.progress().visible().end.get(),
         }))
     }
 }

@@ -70,6 +70,16 @@ impl Partition {
         CheckNeed::Check(Box::new(self.check_in(segment, pos..found.end_pos.min(end), next)))
     }
 
+    /// The check of a range that is read from the drive again, even if its segment has been deleted
+    /// or compacted since the lookup.
+    pub(crate) fn begin_recheck(&mut self, range: &FileRange) -> Box<BatchCheck> {
+        self.note_uncached(range.segment, range.pos..range.pos + range.len);
+        match self.next_check(range, range.pos) {
+            CheckNeed::Check(check) => check,
+            _ => Box::new(range.check(self.retention.epochs().to_vec())),
+        }
+    }
+
     /// Takes a check of `range` that has ended. After a fault, the bytes become suspect.
     pub(crate) fn end_check(&mut self, range: &FileRange, check: &BatchCheck) {
         self.note_valid(range.segment, range.generation, check);

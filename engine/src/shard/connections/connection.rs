@@ -473,6 +473,8 @@ mod tests {
             generation: Some(0),
             is_checked: true,
             appended_at: now,
+            stop_pos: 16,
+            stop_offset: 1,
         };
         let file = Piece::File(FilePart::new(range, Handle(0), now), SendPath::Sendfile);
         for (piece, began) in [(bytes, Micros(1)), (file, Micros(2))] {

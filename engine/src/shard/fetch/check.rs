@@ -93,7 +93,9 @@ impl Fetches {
             return CheckNeed::Lookup;
         };
         match self.chunks.as_ref().filter(|_| range.is_remote()) {
-            Some(cache) => cache.check_of(range.file.id(), from..end),
+            Some(cache) => cache
+                .check_of(range.file.id(), from..end)
+                .map_or(CheckNeed::Lookup, CheckNeed::Check),
             None => log.next_check(range, from),
         }
     }

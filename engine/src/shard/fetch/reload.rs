@@ -7,7 +7,7 @@ use super::Fetches;
 use crate::format::batch_check::BatchCheck;
 use crate::io::op::LoadVisitor;
 use crate::io::{Completion, Errno, Io, Op};
-use crate::log::{CheckNeed, FileRange};
+use crate::log::FileRange;
 use crate::shard::cold_reads::loads::load_bytes_max;
 use crate::shard::event_loop::ids::ConnId;
 use crate::shard::refs::ShardRefs;
@@ -45,20 +45,14 @@ impl Fetches {
         let (handle, range) = (part.handle, part.range.clone());
         let bytes = range.pos..range.pos + range.len;
         refs.cx.metrics.count(|sum| sum.fetch_bytes_cold += range.len);
-        let need = match self.chunks.as_mut().filter(|_| range.is_remote()) {
+        let check = match self.chunks.as_mut().filter(|_| range.is_remote()) {
             Some(cache) => {
                 cache.note_cold(range.file.id());
-                Some(cache.check_of(range.file.id(), bytes))
+                cache.check_of(range.file.id(), bytes)
             }
-            None => refs.partitions.with(handle, |open| {
-                open.log_mut().note_uncached(range.segment, bytes);
-                open.log().next_check(&range, range.pos)
-            }),
+            None => refs.partitions.with(handle, |open| open.log_mut().begin_recheck(&range)),
         };
-        let Some(CheckNeed::Check(check)) = need else {
-            let why = "the records of its fetch have left both the page cache and their log";
-            return refs.connections.end_reload(&mut refs.cx, conn, Err(why));
-        };
+        let check = check.unwrap_or_else(|| Box::new(range.check(Vec::new())));
         let check = Arc::new(SharedCheck(Mutex::new(check)));
         self.continue_reload(refs, Reload { conn, handle, range, check });
     }

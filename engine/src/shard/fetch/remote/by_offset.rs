@@ -178,5 +178,7 @@ fn range<I: Io>(
         generation: None,
         is_checked: !access.cache.is_cold(chunk.key),
         appended_at: Micros(0),
+        stop_pos: chunk.index.chunk_bytes(),
+        stop_offset: chunk.index.offset_after(chunk.index.chunk_bytes()),
     })
 }

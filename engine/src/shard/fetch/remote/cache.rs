@@ -11,10 +11,11 @@ use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use super::allowance::CacheAllowance;
+use crate::format::batch_check::BatchCheck;
 use crate::format::remote::{CHUNK_BYTES, ChunkRow, ChunkTable};
 use crate::io::op::OpenHow;
 use crate::io::{Completion, FileId, Io, Op, Outcome};
-use crate::log::{CheckNeed, SharedFile};
+use crate::log::SharedFile;
 use crate::messages::chunk_index::ChunkIndex;
 use crate::messages::downloads::{
     CacheKey, Download, DownloadLink, DownloadOrder, DownloadReply, Downloaded,
@@ -533,11 +534,11 @@ impl ChunkCache {
         }
     }
 
-    /// The check of these bytes of a chunk's file.
-    pub fn check_of(&self, file: FileId, bytes: Range<u64>) -> CheckNeed {
+    /// The check of these bytes of a chunk's file, if the cache still has that chunk.
+    pub fn check_of(&self, file: FileId, bytes: Range<u64>) -> Option<Box<BatchCheck>> {
         match self.key_of(file).and_then(|key| self.peek(key)) {
-            Some(Content::Chunk(index)) => CheckNeed::Check(Box::new(index.check(bytes))),
-            _ => CheckNeed::Lookup,
+            Some(Content::Chunk(index)) => Some(Box::new(index.check(bytes))),
+            _ => None,
         }
     }
 
