@@ -448,6 +448,8 @@ pub struct IoCounters {
     pub punted: u64,
     /// Zero-copy sends submitted. The kernel may still have copied some.
     pub by_reference: u64,
+    /// Splices that used sendfile(2), because no pipe was free.
+    pub splices_without_pipe: u64,
     /// Overflows of the completion queue that the kernel reported.
     pub cq_overflows: u64,
     /// Ops refused because a queue was full.

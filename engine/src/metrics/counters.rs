@@ -272,6 +272,8 @@ counters! {
     io_punted: Total,
     /// Zero-copy sends.
     io_by_reference: Total,
+    /// Splices that used sendfile instead, because all of the shard's pipes were in use.
+    io_splices_without_pipe: Total,
     /// Overflows of the completion queue.
     io_cq_overflows: Total,
     /// Operations delayed by a full submission queue.

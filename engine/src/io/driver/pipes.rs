@@ -18,6 +18,7 @@ pub(crate) struct PipePool {
     spare: Vec<Pipe>,
     open: usize,
     open_max: usize,
+    misses: u64,
 }
 
 /// A pipe in use by one splice.
@@ -31,21 +32,26 @@ pub(crate) struct SplicePipe {
 
 impl PipePool {
     pub fn new(open_max: usize) -> PipePool {
-        PipePool { spare: Vec::with_capacity(open_max), open: 0, open_max }
+        PipePool { spare: Vec::with_capacity(open_max), open: 0, open_max, misses: 0 }
     }
 
     /// Returns a free pipe. On `None`, the engine falls back to sendfile(2).
     pub fn take(&mut self) -> Option<SplicePipe> {
-        let pipe = match self.spare.pop() {
-            Some(pipe) => pipe,
-            None if self.open < self.open_max => {
-                let (read_end, write_end, capacity) = sys::pipe(PIPE_BYTES).ok()?;
-                self.open += 1;
-                Pipe { read_end, write_end, capacity }
-            }
-            None => return None,
-        };
-        Some(SplicePipe { pipe, buffered: 0, sent: 0 })
+        let pipe = self.spare.pop().or_else(|| self.open_one());
+        self.misses += u64::from(pipe.is_none());
+        pipe.map(|pipe| SplicePipe { pipe, buffered: 0, sent: 0 })
+    }
+
+    fn open_one(&mut self) -> Option<Pipe> {
+        let (read_end, write_end, capacity) =
+            (self.open < self.open_max).then(|| sys::pipe(PIPE_BYTES).ok())??;
+        self.open += 1;
+        Some(Pipe { read_end, write_end, capacity })
+    }
+
+    /// The number of times that no pipe was free.
+    pub fn misses(&self) -> u64 {
+        self.misses
     }
 
     /// Returns a pipe to the pool, or closes it if it still holds data.
@@ -128,6 +134,7 @@ mod tests {
         assert_eq!(pipes.open, 0, "none before the first splice");
         let (first, mut second) = (pipes.take().unwrap(), pipes.take().unwrap());
         assert!(pipes.take().is_none());
+        assert_eq!(pipes.misses(), 1);
         let write_end = first.write_end();
         pipes.put(first);
         assert_eq!(pipes.take().unwrap().write_end(), write_end, "it was kept");

@@ -379,7 +379,7 @@ impl Io for SyscallIo {
     }
 
     fn counters(&self) -> IoCounters {
-        self.counters
+        IoCounters { splices_without_pipe: self.pipes.misses(), ..self.counters }
     }
 
     fn socket_fd(&self, socket: FileId) -> Option<std::os::fd::RawFd> {

@@ -125,6 +125,7 @@ impl<I: Io> EventLoop<I> {
         counters.io_calls = io.calls;
         counters.io_punted = io.punted;
         counters.io_by_reference = io.by_reference;
+        counters.io_splices_without_pipe = io.splices_without_pipe;
         counters.io_cq_overflows = io.cq_overflows;
         counters.io_refused = io.refused;
     }
