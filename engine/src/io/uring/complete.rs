@@ -55,15 +55,13 @@ impl UringIo {
         // The token is stale if the op has already completed.
         let Some(slot) = self.slots.get_mut(token) else { return };
         match (&slot.op, result) {
-            (Op::Sendfile { .. } | Op::Splice { .. }, _) => match (&slot.state, result) {
-                (OpState::RingSplice { .. }, _) => self.continue_ring_splice(token, result),
-                (OpState::SplicePipe(_), Ok(_)) => self.continue_file_send(token),
-                (_, Err(Errno(libc::ENOMEM))) if !slot.cancelled && slot.tries < TRIES_MAX => {
-                    slot.tries += 1;
-                    self.resubmit(token);
-                }
-                _ => self.end(token, result.and(Err(Errno::EAGAIN))),
-            },
+            (Op::Splice { .. }, _) if matches!(slot.state, OpState::RingSplice { .. }) => {
+                self.continue_ring_splice(token, result);
+            }
+            (Op::Splice { .. }, Ok(_)) if matches!(slot.state, OpState::SplicePipe(_)) => {
+                self.continue_file_send(token);
+            }
+            (Op::Sendfile { .. } | Op::Splice { .. }, Ok(_)) => self.end(token, Err(Errno::EAGAIN)),
             (
                 &Op::Write { file, .. },
                 Err(Errno::EAGAIN | Errno::EINVAL | Errno(libc::EOPNOTSUPP)),
@@ -227,7 +225,11 @@ fn is_retried(op: &Op, errno: Errno) -> bool {
             errno,
             Errno::EAGAIN | Errno::EINTR | Errno(libc::ENOMEM | libc::EOPNOTSUPP | libc::ENOBUFS)
         ),
-        Op::Read { .. } | Op::ReadOnce { .. } | Op::Write { .. } => errno == Errno(libc::ENOMEM),
+        Op::Read { .. }
+        | Op::ReadOnce { .. }
+        | Op::Write { .. }
+        | Op::Sendfile { .. }
+        | Op::Splice { .. } => errno == Errno(libc::ENOMEM),
         _ => false,
     }
 }
