@@ -10,8 +10,28 @@ use crate::types::Micros;
 /// Each kind gets one byte for this many of the appends'. That is over a tenth of the drive, even
 /// if flushes and metadata take half of the appends' time.
 const APPENDED_PER_BYTE: u64 = 4;
-/// A transfer begins after this long without a payment, because stuck appends pay nothing.
-const PATIENCE: Micros = Micros(1_000_000);
+pub(super) const PATIENCE: Micros = Micros(1_000_000);
+
+/// Ends a wait for a counter that has stood still for [`PATIENCE`], because those who would advance
+/// it may be stuck.
+#[derive(Debug)]
+pub(super) struct Patience {
+    seen: u64,
+    since: Micros,
+}
+
+impl Patience {
+    pub fn new(now: Micros) -> Patience {
+        Patience { seen: 0, since: now }
+    }
+
+    pub fn has_ended(&mut self, counter: u64, now: Micros) -> bool {
+        if counter != self.seen {
+            *self = Patience { seen: counter, since: now };
+        }
+        now.since(self.since) >= PATIENCE
+    }
+}
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Work {
@@ -50,8 +70,7 @@ pub(super) struct Reservation {
     work: Work,
     bytes: u64,
     end: u64,
-    /// The earnings that the last poll saw, and the time at which it first saw them.
-    progress: (u64, Micros),
+    patience: Patience,
 }
 
 impl Shares {
@@ -73,15 +92,12 @@ impl Shares {
         let kept = commit_bytes / APPENDED_PER_BYTE + commit_bytes * work.bytes_per_backlog_byte();
         reserved_bytes.fetch_max(earned_bytes.load(Relaxed).saturating_sub(kept), Relaxed);
         let end = reserved_bytes.fetch_add(bytes, Relaxed) + bytes;
-        Reservation { work, bytes, end, progress: (0, now) }
+        Reservation { work, bytes, end, patience: Patience::new(now) }
     }
 
     pub fn is_due(&self, reservation: &mut Reservation, now: Micros) -> bool {
         let earned = self.0[reservation.work as usize].earned_bytes.load(Relaxed);
-        if earned != reservation.progress.0 {
-            reservation.progress = (earned, now);
-        }
-        earned >= reservation.end || now.since(reservation.progress.1) >= PATIENCE
+        earned >= reservation.end || reservation.patience.has_ended(earned, now)
     }
 
     /// Ends a reservation. The bytes that were not earned yet are no debt.

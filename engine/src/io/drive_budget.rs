@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use super::append_lag::AppendLag;
-use super::background::{Reservation, Shares, Work};
+use super::background::{Patience, Reservation, Shares, Work};
 use crate::types::Micros;
 
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
@@ -34,8 +34,6 @@ const QUEUEING_FACTOR: u64 = 3;
 /// Each period begins with the smallest window, so that the unloaded latency can be seen.
 const PERIOD: Micros = Micros(5_000_000);
 const DRAINED_FOR: Micros = Micros(50_000);
-/// A permit is granted after this long without any release, in case a holder's thread hangs.
-const PATIENCE: Micros = Micros(1_000_000);
 
 /// Concurrent samples may overwrite each other's step, which only slows the adaptation.
 #[derive(Debug)]
@@ -64,8 +62,7 @@ pub struct DrivePermit {
     start: u64,
     bytes: u64,
     is_granted: bool,
-    /// The released bytes that the last poll saw, and the time at which it first saw them.
-    progress: (u64, Micros),
+    patience: Patience,
 }
 
 /// A background transfer that wants to begin.
@@ -264,7 +261,7 @@ impl DriveBudget {
             start,
             bytes,
             is_granted: false,
-            progress: (0, now),
+            patience: Patience::new(now),
         }
     }
 }
@@ -282,9 +279,6 @@ impl DrivePermit {
     pub(crate) fn fits_behind(&mut self, transfers: u64, now: Micros) -> bool {
         let budget = &*self.budget;
         let released = budget.released_bytes.load(Relaxed);
-        if released != self.progress.0 {
-            self.progress = (released, now);
-        }
         let window = if is_draining(now) {
             budget.window_bytes_min
         } else {
@@ -293,7 +287,7 @@ impl DrivePermit {
         let ahead_max = window.max(transfers * self.bytes.min(PAIRED_BYTES_MAX));
         let fits = self.start.saturating_sub(released) <= ahead_max
             || !budget.applies(now)
-            || now.since(self.progress.1) >= PATIENCE;
+            || self.patience.has_ended(released, now);
         if !fits && !budget.has_waited.load(Relaxed) {
             budget.has_waited.store(true, Relaxed);
         }
@@ -310,6 +304,7 @@ impl Drop for DrivePermit {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::background::PATIENCE;
 
     /// Floods a drive that transfers in order, beside a small append every 5 ms. Returns the share
     /// of its bandwidth in use and the median latency of the appends, both in the last second.
