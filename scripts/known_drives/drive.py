@@ -10,6 +10,7 @@ Usage: drive.py FILE JSON, where JSON has the fields of Drive. Unmounting FILE e
 import ctypes
 import errno
 import json
+import math
 import mmap
 import os
 import signal
@@ -56,6 +57,8 @@ class Drive:
     # The first cache_gb are written at cache_mb_per_s. The cache never recovers.
     cache_gb: float = 0
     cache_mb_per_s: float = 0
+    # As on a cloud disk, a read or a write takes at least 1 / ops_per_s seconds.
+    ops_per_s: float = math.inf
 
 
 class Device:
@@ -72,19 +75,22 @@ class Device:
             if (rest := self.busy_until - time.monotonic()) > 0:
                 time.sleep(rest)
 
+    def transfer(self, length: int, mb_per_s: float) -> None:
+        self.occupy(max(length / mb_per_s / 1e6, 1 / self.drive.ops_per_s))
+
     def write(self, pos: int, data: memoryview) -> None:
         self.blocks[pos : pos + len(data)] = data
         self.written += len(data) * self.is_limited
         is_cached = self.written < self.drive.cache_gb * 1e9
         mb_per_s = self.drive.cache_mb_per_s if is_cached else self.drive.write_mb_per_s
-        self.occupy(len(data) / mb_per_s / 1e6)
+        self.transfer(len(data), mb_per_s)
 
     def reply(self, opcode: int, body: memoryview) -> bytes | None:
         """Returns None for a request that is not supported."""
         match opcode:
             case Opcode.READ:
                 pos, length = READ_OR_WRITE_IN.unpack_from(body)
-                self.occupy(length / self.drive.read_mb_per_s / 1e6)
+                self.transfer(length, self.drive.read_mb_per_s)
                 return self.blocks[pos : pos + length]
             case Opcode.WRITE:
                 pos, length = READ_OR_WRITE_IN.unpack_from(body)
