@@ -24,10 +24,22 @@ pub enum Prealloc {
     Recycle,
 }
 
+/// The state of a log that [`Prealloc::Auto`] depends on.
+#[derive(Copy, Clone, Debug)]
+pub struct PreallocLoad {
+    pub direct: bool,
+    /// The size of a typical flush.
+    pub flush_bytes: u64,
+    /// The drive has no time for zero-fill, and fallocate spares each flush some metadata.
+    pub is_bandwidth_limited: bool,
+}
+
 impl Prealloc {
-    /// Resolves `Auto` for a log whose typical flush covers `flush_bytes`.
-    pub fn under(self, policy: FlushPolicy, direct: bool, flush_bytes: u64) -> Prealloc {
+    /// Resolves `Auto`.
+    pub fn under(self, policy: FlushPolicy, load: PreallocLoad) -> Prealloc {
+        let PreallocLoad { direct, flush_bytes, is_bandwidth_limited } = load;
         match self {
+            Prealloc::Auto { .. } if is_bandwidth_limited => Prealloc::Fallocate,
             Prealloc::Auto { worth_below }
                 if policy.promises_durable() && flush_bytes < worth_below =>
             {
@@ -86,13 +98,17 @@ mod tests {
     fn auto_zero_fills_only_for_small_durable_flushes() {
         let auto = Prealloc::Auto { worth_below: 32 << 10 };
         for (direct, else_) in [(false, Prealloc::None), (true, Prealloc::Fallocate)] {
-            let under = |policy: &str, bytes| auto.under(policy.parse().unwrap(), direct, bytes);
+            let load =
+                |flush_bytes| PreallocLoad { direct, flush_bytes, is_bandwidth_limited: false };
+            let under = |policy: &str, bytes| auto.under(policy.parse().unwrap(), load(bytes));
+            let saturated = PreallocLoad { is_bandwidth_limited: true, ..load(4096) };
+            assert_eq!(auto.under("group".parse().unwrap(), saturated), Prealloc::Fallocate);
             for policy in ["group", "each", "dsync", "group:50us"] {
                 assert_eq!(under(policy, 4096), Prealloc::Zero, "{policy}");
                 assert_eq!(under(policy, 1 << 20), else_, "{policy}");
             }
             assert_eq!(["os", "bytes:1MiB"].map(|policy| under(policy, 0)), [else_; 2]);
-            assert_eq!(Prealloc::Zero.under(FlushPolicy::Os, direct, 1 << 20), Prealloc::Zero);
+            assert_eq!(Prealloc::Zero.under(FlushPolicy::Os, saturated), Prealloc::Zero);
         }
     }
 }

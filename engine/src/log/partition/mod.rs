@@ -48,7 +48,7 @@ use crate::format::remote::Manifest;
 use crate::io::buffers::Pool;
 use crate::io::{Errno, Op, Outcome, WriteHow};
 use crate::policy::FlushPolicy;
-use crate::policy::prealloc::Prealloc;
+use crate::policy::prealloc::{Prealloc, PreallocLoad};
 use crate::policy::route::Route;
 use crate::types::{Micros, Offset};
 
@@ -243,15 +243,13 @@ impl Partition {
     }
 
     /// Zero-fill preallocation speeds up small flushes, so `auto` omits it if the journal replaces
-    /// those. If the drive's bandwidth is the limit, `fallocate` spares each flush some metadata.
+    /// those.
     fn prealloc_method(&self, policy: FlushPolicy) -> Prealloc {
-        let config = &self.common.config;
-        if self.is_bandwidth_limited && matches!(config.prealloc, Prealloc::Auto { .. }) {
-            return Prealloc::Fallocate;
-        }
+        let (config, is_bandwidth_limited) = (&self.common.config, self.is_bandwidth_limited);
         let is_journaled = self.journal.is_some();
         let flush_bytes = if is_journaled { u64::MAX } else { self.prealloc.flush_bytes() };
-        config.prealloc.under(policy, config.direct, flush_bytes)
+        let load = PreallocLoad { direct: config.direct, flush_bytes, is_bandwidth_limited };
+        config.prealloc.under(policy, load)
     }
 
     /// Returns true if [`Partition::plan`] should be called without waiting for the deadline.
