@@ -21,8 +21,9 @@ use super::{SEED, ask, lens, part};
 #[test]
 fn gathered_appends_are_written_once_and_outlast_a_power_cut() {
     for direct in [false, true] {
-        let setup =
-            Setup { journal: Some(JournalConfig::default()), partitions: 8, ..Setup::default() };
+        // A short pipeline must not split the appends into many commits.
+        let journal = Some(JournalConfig::default());
+        let setup = Setup { journal, partitions: 8, in_flight_max: 4, ..Setup::default() };
         let setup = setup.log(|log| log.direct = direct);
         let mut server = SimShard::create(SEED, &setup);
         let (mut wire, records) = (server.connect(), timed_batch(4, Codec::None));

@@ -20,6 +20,7 @@ use crate::protocol::api::RequestHeader;
 use crate::shard::cold_reads::read_ahead::ReadAheadState;
 use crate::shard::config::ShardLimits;
 use crate::shard::disk::AppendMeter;
+use crate::shard::disk::Disk;
 use crate::shard::event_loop::ids::ConnId;
 use crate::shard::response::produce::ProduceReply;
 use crate::shard::response::{Encoding, Piece, Response};
@@ -28,9 +29,10 @@ use crate::types::{Handle, Micros};
 /// With this many bytes of unsent responses, no more requests are read: a peer that does not read
 /// must not take the memory of others.
 const UNSENT_BYTES_MAX: u64 = 64 << 10;
-/// Each partition of a Kafka request is an entry of the queue. With remote acks, a producer's five
-/// requests for 1,000 partitions must fit, or each would wait for a tick of its own.
-const REMOTE_PIPELINE_FACTOR: usize = 32;
+/// Each partition of a Kafka request is an entry of the queue. With remote acks or commits in
+/// place, a producer's five requests for 1,000 partitions must fit, or each would wait for a tick
+/// or a commit of its own.
+const SLOW_PIPELINE_FACTOR: usize = 32;
 
 /// A produce or fetch response whose latencies are recorded once its last byte is sent.
 #[derive(Copy, Clone, Debug)]
@@ -246,10 +248,10 @@ impl Connection {
 
     /// Returns true if no further request may be read until one has been answered.
     #[inline]
-    pub fn is_pipeline_full(&self, in_flight_max: usize) -> bool {
+    pub fn is_pipeline_full(&self, in_flight_max: usize, disk: &Disk) -> bool {
         let entries = self.requests.len();
-        entries >= in_flight_max
-            && (!self.has_remote_acks || entries >= REMOTE_PIPELINE_FACTOR * in_flight_max)
+        let is_slow = || self.has_remote_acks || disk.bandwidth_limited_drives() > 0;
+        entries >= in_flight_max && (entries >= SLOW_PIPELINE_FACTOR * in_flight_max || !is_slow())
     }
 
     /// The part of the shard's memory for requests that this connection may fill. Acks that wait

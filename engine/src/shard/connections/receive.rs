@@ -63,7 +63,9 @@ impl Connections {
         if connection.is_blocked() {
             return connection.take_blocked_frame();
         }
-        if connection.is_pipeline_full(cx.config.in_flight_max) || connection.has_send_backlog() {
+        if connection.is_pipeline_full(cx.config.in_flight_max, cx.disk)
+            || connection.has_send_backlog()
+        {
             return None;
         }
         if connection.is_paused() {
