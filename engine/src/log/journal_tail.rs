@@ -152,6 +152,10 @@ impl JournalTail {
     }
 
     pub fn has_gathered_enough(&self, mode: JournalMode, is_direct: bool) -> bool {
+        // The flush of the commit in flight would wait for these bytes too.
+        if mode.load.is_bandwidth_limited {
+            return false;
+        }
         if is_direct {
             return self.deferred_bytes() >= mode.staggered(DIRECT_GATHERED_BYTES);
         }
@@ -244,11 +248,6 @@ impl JournalTail {
 
     pub fn note_written(&mut self, end: Offset) {
         self.written = end;
-    }
-
-    /// The end of the records that are in their segment's file.
-    pub fn written(&self) -> Offset {
-        self.written
     }
 
     /// Drops the appends that are written, and are journaled or lie before `flushed`.

@@ -68,6 +68,7 @@ pub use config::LogConfig;
 pub use create::{CreateError, METADATA_NAME, create, is_incomplete_dir};
 pub use create::{commit_identity, create_files, stage_identity};
 pub use damage::Damage;
+pub(crate) use durable::WriteBack;
 pub use error::{AckError, AppendError};
 pub use health::PartitionState;
 pub(crate) use journal_tail::{JournalMode, JournalOffer};

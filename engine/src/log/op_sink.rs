@@ -11,6 +11,13 @@ const ID_MASK: u32 = (1 << KIND_SHIFT) - 1;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LocalTag(pub u32);
 
+impl LocalTag {
+    #[inline]
+    pub(crate) fn writes_records(self) -> bool {
+        matches!(Task::of(self), Task::Write(_))
+    }
+}
+
 /// The purpose of an operation. The payload is a write or segment number, modulo 2^28.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Task {

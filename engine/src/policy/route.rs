@@ -6,10 +6,6 @@
 use super::flush::{FlushMethod, FlushPolicy};
 use crate::types::Micros;
 
-/// A log starts the write-back of this many gathered bytes, so that the drive has work while their
-/// commit waits for more.
-pub(crate) const GATHERED_WRITE_BACK_BYTES: u64 = 48 << 10;
-
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Route {
     /// A write to the segment, which is flushed when the policy says so. One `syncfs` may replace

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use super::Durable;
 use super::progress::Progress;
+use super::{Durable, WriteBack};
 use crate::io::{Errno, Op, Outcome};
 use crate::log::context::Context;
 use crate::log::error::Failure;
@@ -13,7 +13,6 @@ use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
 use crate::policy::flush::{FlushDecision, FlushState, decide};
-use crate::policy::route::{GATHERED_WRITE_BACK_BYTES, Route};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
@@ -23,6 +22,7 @@ const DELAYED_BYTES_MAX: u64 = 512 << 10;
 /// Write-back starts for about this many journaled bytes at a time. A checkpoint that found many
 /// dirty megabytes would stall the journal's commits behind them.
 const WRITE_BACK_BYTES: u64 = 256 << 10;
+const PAGE_BYTES: u64 = 4096;
 
 impl Durable {
     /// Submits the flushes that are due. `wanted` is the offset up to which acks await a flush.
@@ -87,25 +87,28 @@ impl Durable {
         }
     }
 
-    /// Starts write-back of the active segment's journaled or gathered bytes, once it has enough.
+    /// Starts write-back of the active segment's gathered bytes, or of enough journaled ones.
     pub fn plan_write_back(
-        &self,
+        &mut self,
         segments: &mut Segments,
-        route: Route,
         mode: JournalMode,
         cx: &mut Context<'_>,
     ) {
-        let bytes_min = match route {
-            Route::Gathered => GATHERED_WRITE_BACK_BYTES,
-            _ if self.flushed < self.journaled => mode.staggered(WRITE_BACK_BYTES),
-            _ => return,
+        let (bytes_min, unit_bytes) = match self.gathered_write_back {
+            WriteBack::All => (1, 1),
+            WriteBack::WholePages => (1, PAGE_BYTES),
+            WriteBack::None if self.flushed < self.journaled => {
+                (mode.staggered(WRITE_BACK_BYTES), PAGE_BYTES)
+            }
+            WriteBack::None => return,
         };
         let segment = segments.active_mut();
         let Some(file) = segment.open_file().filter(|_| !self.awaits_flush_in_place()) else {
             return;
         };
-        if let Some(range) = segment.progress_mut().begin_write_back(bytes_min) {
+        if let Some(range) = segment.progress_mut().begin_write_back(bytes_min, unit_bytes) {
             let (pos, len) = (range.start, range.end - range.start);
+            self.gathered_write_back = WriteBack::None;
             cx.out.transfers.segment_bytes += len;
             cx.out.push(Task::WriteBack, Op::SyncRange { file, pos, len });
         }

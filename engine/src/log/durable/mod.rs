@@ -24,6 +24,15 @@ struct OldPolicy {
     until: Offset,
 }
 
+/// The gathered bytes whose write-back starts once they are written.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum WriteBack {
+    None,
+    /// More appends may follow before the flush, which would write the last page again.
+    WholePages,
+    All,
+}
+
 #[derive(Debug)]
 pub(super) struct Durable {
     marks: Watermarks,
@@ -37,6 +46,7 @@ pub(super) struct Durable {
     in_place_until: Offset,
     /// The shard has chosen the moment to flush the records before this offset.
     gathered_until: Offset,
+    gathered_write_back: WriteBack,
     /// The journal waits until the records before this offset are flushed.
     checkpoint_until: Offset,
     /// The records before this offset are flushed once they are written, although no ack waits.
@@ -60,6 +70,7 @@ impl Durable {
             journaled: end.end,
             in_place_until: end.end,
             gathered_until: end.end,
+            gathered_write_back: WriteBack::None,
             checkpoint_until: end.end,
             write_back_until: end.end,
             old_policy: None,
@@ -100,12 +111,22 @@ impl Durable {
     }
 
     pub fn flush_in_place(&mut self) {
-        self.in_place_until = self.marks.staged();
+        (self.in_place_until, self.gathered_write_back) = (self.marks.staged(), WriteBack::None);
     }
 
     /// Like [`Durable::flush_in_place`], for the records before `end` and without a delay.
     pub fn flush_gathered(&mut self, end: Offset) {
         (self.in_place_until, self.gathered_until) = (self.in_place_until.max(end), end);
+        self.gathered_write_back = WriteBack::None;
+    }
+
+    pub fn write_back_gathered(&mut self, write_back: WriteBack) {
+        self.gathered_write_back = write_back;
+    }
+
+    /// Returns true if a commit in place is to come, which will write the last page.
+    pub fn spares_last_page(&self) -> bool {
+        self.gathered_write_back == WriteBack::WholePages && !self.awaits_flush_in_place()
     }
 
     pub fn is_flushing_gathered(&self) -> bool {
@@ -253,6 +274,7 @@ impl Durable {
     pub fn roll_back(&mut self) -> Offset {
         self.marks.roll_back(self.journaled);
         self.write_back_until = self.write_back_until.min(self.marks.staged());
+        self.gathered_until = self.gathered_until.min(self.marks.staged());
         self.flush_in_place();
         self.marks.staged()
     }

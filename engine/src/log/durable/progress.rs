@@ -5,8 +5,6 @@ use std::ops::Range;
 use super::marks::Mark;
 use crate::types::Micros;
 
-const PAGE_BYTES: u64 = 4096;
-
 /// An `fdatasync` in flight. It only covers the writes that had completed at its submission.
 #[derive(Copy, Clone, Debug)]
 struct Flush {
@@ -154,9 +152,13 @@ impl Progress {
         self.committed = end;
     }
 
-    /// Returns the whole pages whose write-back should start now, once there are `bytes_min`.
-    pub(super) fn begin_write_back(&mut self, bytes_min: u64) -> Option<Range<u64>> {
-        let range = self.written_back..self.written.pos / PAGE_BYTES * PAGE_BYTES;
+    /// Returns the whole units whose write-back should start now, once there are `bytes_min`.
+    pub(super) fn begin_write_back(
+        &mut self,
+        bytes_min: u64,
+        unit_bytes: u64,
+    ) -> Option<Range<u64>> {
+        let range = self.written_back..self.written.pos / unit_bytes * unit_bytes;
         (range.end >= range.start + bytes_min).then(|| {
             self.written_back = range.end;
             range

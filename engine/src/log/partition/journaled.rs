@@ -6,6 +6,7 @@ use super::Partition;
 use crate::io::buffers::SharedSlice;
 use crate::io::prefetch::prefetch;
 use crate::log::context::CloseState;
+use crate::log::durable::WriteBack;
 use crate::log::journal_tail::{JournalMode, JournalOffer};
 use crate::log::lookup::by_offset::FileRange;
 use crate::log::write::StagedAppend;
@@ -203,10 +204,17 @@ impl Partition {
         if self.small_route == Route::Gathered { self.tail.waiting_bytes() } else { 0 }
     }
 
+    /// Writes the gathered appends, and gives the drive this much of them ahead of their flush.
+    pub(crate) fn write_gathered(&mut self, write_back: WriteBack) {
+        self.write_deferred();
+        self.durable.write_back_gathered(write_back);
+        self.common.wake.soon();
+    }
+
     /// Flushes the gathered appends that are written. The others wait for the next commit.
     pub(crate) fn flush_gathered(&mut self) {
         if !self.health.is_poisoned() {
-            let (waiting, end) = (self.tail.waiting_appends(), self.tail.written());
+            let (waiting, end) = (self.tail.waiting_appends(), self.durable.written());
             self.tail.trim(end);
             self.routes.gathered += waiting - self.tail.waiting_appends();
             self.durable.flush_gathered(end);
@@ -217,7 +225,7 @@ impl Partition {
     /// Returns true while records before `end` are being written. A log that has met an error is
     /// left to its own retries, and may have given these offsets to appends that still gather.
     pub(crate) fn is_writing(&self, end: Offset) -> bool {
-        self.tail.written() < end && !self.write.is_idle() && self.health.is_healthy()
+        self.durable.written() < end && !self.write.is_idle() && self.health.is_healthy()
     }
 
     pub(crate) fn is_flushing_gathered(&self) -> bool {

@@ -217,6 +217,7 @@ impl Partition {
             let state = WriteConditions {
                 has_unflushed: durable.has_unflushed(),
                 is_gathered: !durable.awaits_flush_in_place(),
+                spares_tail: durable.spares_last_page(),
                 has_readers: self.lookup.has_readers(),
             };
             if let Some(end) = write.plan_writes(segments, state, cx) {
@@ -227,7 +228,7 @@ impl Partition {
             prealloc.plan(segments, cx);
             durable.plan_flushes(segments, acks.wanted(), prealloc.rate(), cx);
             if let Some(mode) = self.journal.filter(|_| !cx.config.direct) {
-                durable.plan_write_back(segments, self.small_route, mode, cx);
+                durable.plan_write_back(segments, mode, cx);
             }
             self.seal.plan(segments, producers, cx);
             if may_change_closed {

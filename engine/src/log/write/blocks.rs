@@ -45,6 +45,8 @@ pub(in crate::log) struct WriteLimits {
     pub in_flight_bytes: u64,
     /// More appends are expected soon.
     pub expects_more: bool,
+    /// The partial tail block is not written, however long it waits.
+    pub spares_tail: bool,
     /// The write must not go past this position.
     pub stop: u64,
     /// All pending bytes must go into one write.
@@ -152,7 +154,8 @@ impl Blocks {
     ) -> Option<BlockWrite> {
         let at = self.unsent()?;
         // A rolled segment gets no more appends, so its tail need not wait for any.
-        let may_wait = limits.expects_more && !limits.whole && at + 1 == self.runs.len();
+        let is_active = at + 1 == self.runs.len();
+        let may_wait = limits.expects_more && !limits.whole && is_active;
         let run = &mut self.runs[at];
         if run.is_tail_in_flight || run.gap > 0 {
             return None;
@@ -162,6 +165,8 @@ impl Blocks {
         let reach = match len {
             _ if limits.whole => run.end,
             _ if len > 4 * GATHERED_BYTES => run.pos + 4 * GATHERED_BYTES,
+            _ if limits.spares_tail && is_active && len < BLOCK => return None,
+            _ if limits.spares_tail && is_active => run.end / BLOCK * BLOCK,
             _ if !may_wait => run.end,
             _ if len >= wanted => run.end / BLOCK * BLOCK,
             _ if limits.in_flight_bytes > 0 => return None,
@@ -261,6 +266,7 @@ mod tests {
                 let limits = WriteLimits {
                     in_flight_bytes: if last { 0 } else { rng.below(4) << 16 },
                     expects_more: rng.below(2) == 0,
+                    spares_tail: !last && rng.below(4) == 0,
                     stop: u64::MAX,
                     whole: rng.below(4) == 0,
                 };

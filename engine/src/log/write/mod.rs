@@ -61,6 +61,8 @@ pub(super) struct WriteConditions {
     pub has_unflushed: bool,
     /// The journal has gathered the staged appends, so no more follow soon.
     pub is_gathered: bool,
+    /// A partial last block waits for the appends that will fill it.
+    pub spares_tail: bool,
     pub has_readers: bool,
 }
 
@@ -330,6 +332,7 @@ impl Writer {
             // Producers that were just acked will append again.
             expects_more: !rules.state.is_gathered
                 && self.ends.len().max(self.recently_waiting) >= BURST_APPENDS,
+            spares_tail: rules.state.spares_tail,
             stop: segment.space().write_limit(),
             whole: is_each,
         };

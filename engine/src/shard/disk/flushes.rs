@@ -326,6 +326,10 @@ impl Flushes {
         }
     }
 
+    pub fn lead_with(&mut self, file: FileId) {
+        self.shared_commit.lead_with(file);
+    }
+
     pub fn write_back_started(&mut self) {
         self.shared_commit.write_back_started();
     }

@@ -58,7 +58,11 @@ pub use flushes::{SharedSync, workers_for_drives};
 pub(super) use grants::StagedEnd;
 pub use meter::DriveMeter;
 pub(super) use read_budget::ReadSize;
+pub(super) use shared_commit::InPlaceRole;
 pub(super) use stop_flushes::{StopFlushes, is_flush};
+
+/// All shards share a drive's counters, so smaller transfers are first summed up.
+const METERED_BYTES_MIN: u64 = 16 << 10;
 
 /// The data directories on one drive, and its budget.
 #[derive(Clone, Debug)]
@@ -95,15 +99,14 @@ pub(super) struct OpOwner<'a> {
     pub handle: Handle,
     pub dir: &'a Path,
     pub log: &'a Partition,
-    /// The appends of other logs wait for this one, whose turn may in turn depend on theirs.
-    pub is_committing_in_place: bool,
+    pub in_place_role: InPlaceRole,
 }
 
 /// A shard's queue for one drive.
 struct Drive {
     setup: DriveSetup,
     appends: AppendAdmission,
-    /// The transfers of this iteration, which the drive's meter gets at its end.
+    /// The transfers that the drive's meter has yet to get.
     transfers: Transfers,
     /// The operations that would take a prepared append to the drive before its turn: see `grants`.
     /// To its log, such an operation is merely slow.
@@ -133,10 +136,18 @@ impl Drive {
             Op::Write { how, .. } => *how == WriteHow::Durable || log.config().direct,
             op => matches!(op, Op::Fdatasync { .. }),
         };
-        if self.appends.holds_back(handle) && !owner.is_committing_in_place && reaches_drive() {
+        // The appends of other logs wait for a commit, and this one's turn may depend on theirs.
+        let may_wait = owner.in_place_role == InPlaceRole::None;
+        if self.appends.holds_back(handle) && may_wait && reaches_drive() {
             self.held.push(op);
             self.held_at = events.now();
         } else {
+            match op.op {
+                Op::Fdatasync { file } if owner.in_place_role == InPlaceRole::Leader => {
+                    self.flushes.lead_with(file);
+                }
+                _ => {}
+            }
             self.flushes.submit(events, op, || Client::of(log.first_flush_waiter(), log.route()));
         }
     }
@@ -236,7 +247,9 @@ impl Disk {
         owner: OpOwner<'_>,
         op: LogOp,
     ) -> Option<LogOp> {
-        if let Op::Write { bufs, .. } = &op.op {
+        if let Op::Write { bufs, .. } = &op.op
+            && op.local.writes_records()
+        {
             self.drives[owner.drive].count_backlog(owner.log.config(), bufs.len() as u64);
         }
         if self.lingering.postpones(&op.op) {
@@ -275,7 +288,7 @@ impl Disk {
         for Drive { setup, transfers, flushes, .. } in &mut self.drives {
             let shared = setup.meter.is_bandwidth_limited().then_some(setup.shared_sync);
             flushes.submit_queued(events, shared, metrics);
-            if *transfers != Transfers::default() {
+            if transfers.drive_bytes() >= METERED_BYTES_MIN {
                 let transfers = std::mem::take(transfers);
                 setup.meter.add(&transfers);
                 setup.budget.count_appended(transfers.drive_bytes());

@@ -10,8 +10,20 @@
 use super::flush_queue::{FlushQueue, LogOp};
 use crate::io::{FileId, Op};
 
+/// A log's part in a commit in place.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::shard) enum InPlaceRole {
+    #[default]
+    None,
+    /// Its write-back starts as soon as it is written.
+    Member,
+    /// Its write-back has not started, so it is the one to flush first.
+    Leader,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct SharedCommit {
+    leader: Option<FileId>,
     /// The flushes that are not submitted yet, in reverse order.
     flushes: Vec<LogOp>,
     /// The write-backs that are submitted, and those of them that have ended.
@@ -38,11 +50,19 @@ impl SharedCommit {
         self.flushes.is_empty()
     }
 
+    pub fn lead_with(&mut self, file: FileId) {
+        self.leader = Some(file);
+    }
+
     /// Begins a commit with the queued flushes that may share one.
     pub fn begin(&mut self, queue: &mut FlushQueue) {
         (self.started, self.ended, self.step) = (0, 0, Step::WriteBack);
         queue.take_shareable(&mut self.flushes);
         self.flushes.reverse();
+        let leader = self.leader.take();
+        if let Some(at) = self.flushes.iter().position(|flush| Some(file_of(flush)) == leader) {
+            self.flushes[at..].rotate_left(1);
+        }
     }
 
     /// The next write-back to submit, if fewer than `at_once` are in flight.

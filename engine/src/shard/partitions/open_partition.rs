@@ -204,7 +204,7 @@ impl OpenPartition {
     #[inline]
     pub(super) fn as_op_owner(&self) -> OpOwner<'_> {
         OpOwner {
-            is_committing_in_place: self.link().is_some_and(JournalLink::is_committing_in_place),
+            in_place_role: self.link().map(JournalLink::in_place_role).unwrap_or_default(),
             drive: self.drive,
             handle: self.handle,
             dir: &self.spec.dir,

@@ -5,24 +5,33 @@
 //! ```
 //! Each log flushes its own segment, as on any route, and `Disk` lets the flushes that it gets
 //! together share their cost. This file only chooses the moments, so no ack's safety depends on it.
+//!
+//! A commit waits for the producers that the last one has acked. Otherwise they would take turns
+//! with the others, and each commit would be half as large. But it leaves out the last of their
+//! bytes, which keep the drive busy while the next acks are answered.
 
 use super::{Slots, linked};
-use crate::policy::route::GATHERED_WRITE_BACK_BYTES;
+use crate::log::WriteBack;
+use crate::shard::disk::InPlaceRole;
 use crate::types::{Micros, Offset};
 
 /// Beside its records, a commit costs a drive about this many bytes for each log, and for itself: a
 /// partial block, the file system's metadata, and cache flushes.
 const LOG_COST_BYTES: u64 = 16 << 10;
 const COMMIT_COST_BYTES: u64 = 64 << 10;
-/// A delay has succeeded when all but one part in this many of the acked bytes are back.
+/// A commit begins without one part in this many of the producers' bytes in flight.
+const RESERVE_PART: u64 = 4;
+/// It waits for nearly all if their bytes are less than this multiple of its cost.
+const RESERVE_COSTS_MIN: u64 = 2;
 const MISSING_PART: u64 = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct InPlaceCommitter {
     /// The index of the journal in its shard.
     journal: usize,
-    /// The slots of the logs with gathered appends.
+    /// The slots of the logs with gathered appends, and their bytes.
     waiting: Vec<u32>,
+    waiting_bytes: u64,
     /// The logs of the commit in flight, each with the end of its appends.
     in_flight: Vec<(u32, Offset)>,
     /// This many of them, from the front, have finished the current step.
@@ -30,11 +39,12 @@ pub(super) struct InPlaceCommitter {
     is_flushing: bool,
     began: Micros,
     commit_bytes: u64,
-    /// The next commit waits until this time for the producers that the last one has acked, unless
-    /// they have sent `expected_bytes` before. Otherwise they would take turns with the others, and
-    /// each commit would be half as large.
+    /// The next commit begins at this time, or when `waiting_bytes` reaches `expected_bytes`.
     delayed_until: Micros,
     expected_bytes: u64,
+    /// Until then, the first logs in `waiting` are written back, so that the drive has work.
+    early_logs: usize,
+    early_bytes_left: u64,
 }
 
 impl InPlaceCommitter {
@@ -48,7 +58,7 @@ impl InPlaceCommitter {
 
     #[inline]
     pub fn note_gathered(&mut self, bytes: u64) {
-        self.expected_bytes = self.expected_bytes.saturating_sub(bytes);
+        self.waiting_bytes += bytes;
     }
 
     #[inline]
@@ -67,8 +77,10 @@ impl InPlaceCommitter {
         let mut commits = 0;
         loop {
             if self.in_flight.is_empty() {
-                let is_delayed = self.expected_bytes > 0 && now < self.delayed_until;
+                let is_delayed =
+                    self.waiting_bytes < self.expected_bytes && now < self.delayed_until;
                 if self.waiting.is_empty() || is_delayed {
+                    self.write_back_early(slots, changed);
                     return commits;
                 }
                 self.begin(slots, changed, now);
@@ -83,14 +95,33 @@ impl InPlaceCommitter {
         }
     }
 
+    fn write_back_early(&mut self, slots: &mut Slots, changed: &mut Vec<u32>) {
+        while self.early_bytes_left > 0
+            && let Some(&slot) = self.waiting.get(self.early_logs)
+        {
+            self.early_logs += 1;
+            // A log that has left this route would wait for a commit that never comes.
+            if let Some((log, _)) = linked(slots, slot, self.journal)
+                && log.gathered_bytes() > 0
+            {
+                self.early_bytes_left = self.early_bytes_left.saturating_sub(log.gathered_bytes());
+                log.write_gathered(WriteBack::WholePages);
+                changed.push(slot);
+            }
+        }
+    }
+
     fn begin(&mut self, slots: &mut Slots, changed: &mut Vec<u32>, now: Micros) {
         (self.began, self.commit_bytes, self.finished, self.is_flushing) = (now, 0, 0, false);
+        (self.waiting_bytes, self.early_logs) = (0, 0);
+        let last = self.waiting.last().copied();
         for slot in self.waiting.drain(..) {
             let Some((log, link)) = linked(slots, slot, self.journal) else { continue };
             if std::mem::take(&mut link.is_gathering) && log.gathered_bytes() > 0 {
                 self.commit_bytes += log.gathered_bytes();
-                link.is_committing_in_place = true;
-                log.write_deferred();
+                let leads = Some(slot) == last;
+                link.in_place_role = if leads { InPlaceRole::Leader } else { InPlaceRole::Member };
+                log.write_gathered(if leads { WriteBack::None } else { WriteBack::All });
                 self.in_flight.push((slot, log.staged_end()));
                 changed.push(slot);
             }
@@ -100,18 +131,23 @@ impl InPlaceCommitter {
     fn has_finished_step(&mut self, slots: &mut Slots) -> bool {
         while let Some(&(slot, end)) = self.in_flight.get(self.finished) {
             if let Some((log, link)) = linked(slots, slot, self.journal)
-                && link.is_committing_in_place
+                && link.in_place_role != InPlaceRole::None
             {
                 let is_busy =
                     if self.is_flushing { log.is_flushing_gathered() } else { log.is_writing(end) };
                 if is_busy {
                     return false;
                 }
-                link.is_committing_in_place = !self.is_flushing;
+                if self.is_flushing {
+                    link.in_place_role = InPlaceRole::None;
+                }
             }
             // The first acks leave now, and their producers may return before the commit ends.
             if self.is_flushing && self.finished == 0 {
-                self.expected_bytes = self.commit_bytes - self.commit_bytes / MISSING_PART;
+                let all = self.commit_bytes + self.waiting_bytes;
+                let has_reserve = all >= RESERVE_COSTS_MIN * self.cost_bytes();
+                self.expected_bytes =
+                    all - all / if has_reserve { RESERVE_PART } else { MISSING_PART };
             }
             self.finished += 1;
         }
@@ -129,16 +165,16 @@ impl InPlaceCommitter {
         }
     }
 
-    /// A delay may leave the drive idle for as long as the fixed costs that it saves. Logs with
-    /// enough bytes for an early write-back keep it busy, and so may wait longer.
+    fn cost_bytes(&self) -> u64 {
+        COMMIT_COST_BYTES + LOG_COST_BYTES * self.in_flight.len() as u64
+    }
+
+    /// A delay may last as long as the early write-back and the fixed costs that it saves.
     fn end(&mut self, now: Micros) {
-        let logs = self.in_flight.len() as u64;
-        let cost = COMMIT_COST_BYTES + LOG_COST_BYTES * logs;
-        let took = now.since(self.began).0;
-        let keeps_busy = self.commit_bytes >= logs * GATHERED_WRITE_BACK_BYTES;
-        let saved = took * cost / (cost + self.commit_bytes);
-        let delay = if keeps_busy { took / 2 } else { saved.min(took / 2) };
-        self.delayed_until = now.plus(Micros(delay));
+        self.early_bytes_left = self.commit_bytes / RESERVE_PART;
+        let (cost, took) = (self.cost_bytes(), now.since(self.began).0);
+        let delay = took * (cost + self.early_bytes_left) / (cost + self.commit_bytes);
+        self.delayed_until = now.plus(Micros(delay.min(took / 2)));
         self.in_flight.clear();
     }
 }

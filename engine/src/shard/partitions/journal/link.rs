@@ -6,6 +6,7 @@ use super::files::JournalFiles;
 use crate::format::journal::PartitionKey;
 use crate::io::prefetch::prefetch_back;
 use crate::log::JournalOffer;
+use crate::shard::disk::InPlaceRole;
 use crate::types::Offset;
 
 /// The entries of one log in one file.
@@ -28,7 +29,7 @@ pub(in crate::shard::partitions) struct JournalLink {
     /// The log waits for a commit in place, with this many bytes.
     pub(super) is_gathering: bool,
     pub(super) gathered_bytes: u64,
-    pub(super) is_committing_in_place: bool,
+    pub(super) in_place_role: InPlaceRole,
     /// The log is in the checkpoint's queue, or is being flushed for it.
     pub(super) is_dirty: bool,
     /// The number of offered appends that the group commit delay knows of.
@@ -53,8 +54,8 @@ impl JournalLink {
         prefetch_back(&self.pins);
     }
 
-    pub fn is_committing_in_place(&self) -> bool {
-        self.is_committing_in_place
+    pub fn in_place_role(&self) -> InPlaceRole {
+        self.in_place_role
     }
 
     pub fn is_committing(&self) -> bool {
