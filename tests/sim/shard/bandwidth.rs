@@ -138,3 +138,26 @@ fn a_commit_in_place_never_waits_for_an_append_whose_turn_comes_after_it() {
     let took = server.world.now().since(began);
     assert!(took < Micros::from_ms(200), "it has waited for the budget's end: {took:?}");
 }
+
+#[test]
+fn writes_leave_the_shards_thread_while_the_kernel_holds_them_up() {
+    let mut server = SimShard::create(SEED, &Setup::default().flush("os"));
+    let (handle, mut wire) = (server.handles[0], server.connect());
+    let last = Rc::new(Cell::new(WriteHow::Plain));
+    let seen = Rc::clone(&last);
+    server.world.observe_ops(move |op: &Op| {
+        if let Op::Write { how, .. } = op {
+            seen.set(*how);
+        }
+    });
+    let mut write = |pause_us, delay_us| {
+        server.run_us(pause_us);
+        server.world.faults(|it| it.plan(On::Write, ".log", 1, FaultEffect::DelayUs(delay_us)));
+        server.produce(&mut wire, handle, &timed_batch(1, Codec::None));
+        last.get()
+    };
+    assert_eq!([write(0, 20_000), write(0, 0)], [WriteHow::Plain; 2], "it may be a host stall");
+    assert_eq!([write(0, 20_000), write(0, 20_000)], [WriteHow::Plain; 2]);
+    assert_eq!([write(0, 0), write(4_000_000, 0)], [WriteHow::Ahead; 2]);
+    assert_eq!(write(2_000_000, 0), WriteHow::Plain);
+}

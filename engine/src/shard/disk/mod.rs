@@ -19,6 +19,7 @@
 //!
 //! The journal's commits do not wait: it has few in flight, and submits them itself. `meter.rs`
 //! counts all that the logs and journals give a drive, to tell whether its bandwidth is the limit.
+//! `slow_writes.rs` tells when writes must leave the shard's thread.
 
 mod admission;
 mod flush_queue;
@@ -28,6 +29,7 @@ mod lingering;
 mod meter;
 mod read_budget;
 mod shared_commit;
+mod slow_writes;
 mod stop_flushes;
 mod streamed_reads;
 
@@ -49,6 +51,7 @@ use flush_queue::Client;
 use flushes::Flushes;
 use lingering::LingeringFiles;
 use read_budget::ReadBudget;
+use slow_writes::SlowWrites;
 use stop_flushes::Released;
 use streamed_reads::StreamedReads;
 
@@ -113,6 +116,7 @@ struct Drive {
     held: Vec<LogOp>,
     held_at: Micros,
     flushes: Flushes,
+    slow_writes: SlowWrites,
     cold_reads: ReadBudget,
     streamed_reads: StreamedReads,
 }
@@ -143,6 +147,7 @@ impl Drive {
             self.held_at = events.now();
         } else {
             match op.op {
+                Op::Write { .. } => self.slow_writes.begin(events.now()),
                 Op::Fdatasync { file } if owner.in_place_role == InPlaceRole::Leader => {
                     self.flushes.lead_with(file);
                 }
@@ -173,6 +178,7 @@ impl Disk {
         let drive = |(at, setup): (usize, DriveSetup)| Drive {
             appends: AppendAdmission::new(&setup),
             transfers: Transfers::default(),
+            slow_writes: SlowWrites::default(),
             cold_reads: ReadBudget::new(&setup.budget),
             streamed_reads: StreamedReads::new(&setup.budget),
             setup,
@@ -205,6 +211,12 @@ impl Disk {
     #[inline]
     pub fn is_budgeted(&self, drive: usize, now: Micros) -> bool {
         self.drives[drive].setup.budget.applies(now)
+    }
+
+    /// Returns true while the kernel holds up the writes to a drive.
+    #[inline]
+    pub fn has_slow_writes(&self, drive: usize, now: Micros) -> bool {
+        self.drives[drive].slow_writes.need_workers(now)
     }
 
     pub fn is_any_budgeted(&self, now: Micros) -> bool {
@@ -300,7 +312,11 @@ impl Disk {
     /// Counts the completion of a log's operation.
     #[inline]
     pub fn on_done(&mut self, drive: usize, op: &Op, now: Micros) {
-        self.drives[drive].flushes.count_ended(op, now);
+        let drive = &mut self.drives[drive];
+        if matches!(op, Op::Write { .. }) {
+            drive.slow_writes.end(now);
+        }
+        drive.flushes.count_ended(op, now);
     }
 
     /// Handles the completion of a syncfs(2), and passes on the flushes that it has completed.

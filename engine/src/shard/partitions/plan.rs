@@ -263,7 +263,7 @@ impl Partitions {
     }
 }
 
-/// Takes a buffered write off the shard's thread if it would hold up other clients there.
+/// Takes a write off the shard's thread if it would hold up other clients there.
 #[inline]
 fn move_to_worker_if_slow<I: Io>(
     cx: &mut Context<'_, I>,
@@ -271,10 +271,10 @@ fn move_to_worker_if_slow<I: Io>(
     op: &mut Op,
 ) {
     let Op::Write { file, pos, bufs, how: how @ WriteHow::Plain } = op else { return };
-    if cx.config.writes_on_workers {
+    let now = cx.events.now();
+    if cx.config.writes_on_workers || cx.disk.has_slow_writes(partition.drive(), now) {
         return *how = WriteHow::Ahead;
     }
-    let now = cx.events.now();
     // The kernel reads an uncached page before it writes a part of it.
     let is_cold =
         partition.writes_after_pause(now) && *pos > 0 && !cx.events.is_resident(*file, *pos - 1, 1);
