@@ -141,9 +141,8 @@ fn per_second(bytes: u64, time: Micros) -> u64 {
 enum Limit {
     #[default]
     Latency,
-    /// Each has the journal's sustained rate.
-    Trial(u64),
-    Bandwidth(u64),
+    Trial,
+    Bandwidth,
 }
 
 /// The state of the rule for one drive.
@@ -153,6 +152,9 @@ pub(crate) struct BandwidthRule {
     /// The sum of the last few windows, since the route changed or the drive became saturated. The
     /// first one is left out, because it also has the work of the time before.
     recent: Option<DriveWindow>,
+    /// The best sustained rate with second writes. A mean would include the time in which a journal
+    /// lacks files, and any trial would beat that.
+    journal_rate: u64,
     /// The time of the next trial, or the end of the term.
     change_at: Micros,
     backoff: Micros,
@@ -165,13 +167,16 @@ impl BandwidthRule {
     pub fn judge(&mut self, window: DriveWindow, now: Micros) -> bool {
         let is_calm = matches!(self.limit, Limit::Latency) && !window.is_behind_for(BUSY_PERCENT);
         self.calm_for = if is_calm { self.calm_for.plus(window.length) } else { Micros(0) };
+        if matches!(self.limit, Limit::Latency) && window.is_worth_a_trial() {
+            self.journal_rate = self.journal_rate.max(window.sustained_rate());
+        }
         if self.calm_for >= CALM_FOR {
             *self = BandwidthRule::default();
         } else if is_calm {
             self.recent = None;
-        } else if let Limit::Trial(rate) = self.limit
+        } else if matches!(self.limit, Limit::Trial)
             && window.length <= FINE_WINDOW_MAX
-            && per_second(window.transfers.segment_bytes, window.length) < rate / 100 * LOSS_PERCENT
+            && self.has_lost(&window)
         {
             self.back_off(BACKOFF_AFTER_LOSS, now);
         } else if let Some(recent) = &mut self.recent {
@@ -184,29 +189,39 @@ impl BandwidthRule {
         !matches!(self.limit, Limit::Latency)
     }
 
+    /// A pause of the producers is no loss, so this counts only the time in which appends waited.
+    fn has_lost(&self, window: &DriveWindow) -> bool {
+        per_second(window.transfers.segment_bytes, window.behind.min(window.length))
+            < self.journal_rate / 100 * LOSS_PERCENT
+    }
+
     fn change_if_due(&mut self, recent: &DriveWindow, now: Micros) {
         // The segments' bytes include those that the journal has left to write.
         let Transfers { segment_bytes, flushes, .. } = recent.transfers;
-        let reaches = |percent: u64, journal_rate: u64| {
-            per_second(segment_bytes, recent.length) >= journal_rate / 100 * percent
+        let reaches = |percent: u64| {
+            per_second(segment_bytes, recent.length) >= self.journal_rate / 100 * percent
                 && segment_bytes >= flushes * FLUSH_BYTES_MIN
         };
         match self.limit {
             _ if recent.length < JUDGED_LENGTH_MIN => {}
             Limit::Latency if now < self.change_at || !recent.is_worth_a_trial() => {}
             Limit::Latency => {
-                (self.limit, self.recent) = (Limit::Trial(recent.sustained_rate()), None);
+                self.journal_rate = self.journal_rate.max(recent.sustained_rate());
+                (self.limit, self.recent) = (Limit::Trial, None);
             }
-            Limit::Trial(rate) if reaches(GAIN_PERCENT, rate) => {
-                (self.limit, self.change_at) = (Limit::Bandwidth(rate), now.plus(TERM));
+            Limit::Trial if reaches(GAIN_PERCENT) => {
+                (self.limit, self.change_at) = (Limit::Bandwidth, now.plus(TERM));
             }
-            Limit::Bandwidth(_) if now >= self.change_at => *self = BandwidthRule::default(),
-            Limit::Bandwidth(rate) if reaches(KEPT_PERCENT, rate) => {}
-            Limit::Trial(_) | Limit::Bandwidth(_) => self.back_off(BACKOFF[0], now),
+            Limit::Bandwidth if now >= self.change_at => *self = BandwidthRule::default(),
+            Limit::Bandwidth if reaches(KEPT_PERCENT) => {}
+            Limit::Trial if self.has_lost(recent) => self.back_off(BACKOFF_AFTER_LOSS, now),
+            Limit::Trial | Limit::Bandwidth => self.back_off(BACKOFF[0], now),
         }
     }
 
     fn back_off(&mut self, shortest: Micros, now: Micros) {
+        // A drive may have lost the speed of a burst.
+        self.journal_rate -= self.journal_rate / 8;
         self.backoff = Micros(4 * self.backoff.0).clamp(shortest, BACKOFF[1]);
         (self.limit, self.recent, self.change_at) = (Limit::Latency, None, now.plus(self.backoff));
     }
@@ -274,6 +289,14 @@ mod tests {
     #[test]
     fn a_drive_that_limits_its_operations_keeps_the_journal() {
         assert!(Drive::default().run(300, |is_limited| window(is_limited, 200, 40)) <= 2);
+    }
+
+    #[test]
+    fn a_journal_that_starts_slowly_is_judged_by_its_best_window() {
+        let mut drive = Drive::default();
+        let starting = DriveWindow { behind: WINDOW, ..window(false, 5, 45) };
+        (0..3).for_each(|_| assert!(!drive.rule.judge(starting, Micros(0))));
+        assert!(drive.run(25, |is_limited| window(is_limited, 200, 45)) <= 15);
     }
 
     #[test]
