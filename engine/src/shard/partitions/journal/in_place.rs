@@ -24,6 +24,8 @@ const RESERVE_PART: u64 = 4;
 /// It waits for nearly all if their bytes are less than this multiple of its cost.
 const RESERVE_COSTS_MIN: u64 = 2;
 const MISSING_PART: u64 = 16;
+/// An early write-back costs its log a second write, so it is only this far ahead of the drive.
+const EARLY_LEAD: Micros = Micros(2_000);
 
 #[derive(Debug, Default)]
 pub(super) struct InPlaceCommitter {
@@ -44,7 +46,11 @@ pub(super) struct InPlaceCommitter {
     expected_bytes: u64,
     /// Until then, the first logs in `waiting` are written back, so that the drive has work.
     early_logs: usize,
-    early_bytes_left: u64,
+    early_bytes: u64,
+    /// The end and the duration of the last commit, whose pace that write-back keeps.
+    ended: Micros,
+    took: Micros,
+    last_cost_bytes: u64,
 }
 
 impl InPlaceCommitter {
@@ -68,7 +74,16 @@ impl InPlaceCommitter {
 
     pub fn next_deadline(&self) -> Micros {
         let is_delayed = self.in_flight.is_empty() && !self.waiting.is_empty();
-        if is_delayed { self.delayed_until } else { Micros::NEVER }
+        if is_delayed { self.delayed_until.min(self.early_at()) } else { Micros::NEVER }
+    }
+
+    /// The time at which the next log is written back early.
+    fn early_at(&self) -> Micros {
+        if self.early_logs == self.waiting.len() || self.commit_bytes == 0 {
+            return Micros::NEVER;
+        }
+        let busy = self.took.0 * self.early_bytes / (self.commit_bytes + self.last_cost_bytes);
+        self.ended.plus(Micros(busy)).since(EARLY_LEAD)
     }
 
     /// Takes the steps that are due. The slots of the logs that got work are added to `changed`.
@@ -80,7 +95,7 @@ impl InPlaceCommitter {
                 let is_delayed =
                     self.waiting_bytes < self.expected_bytes && now < self.delayed_until;
                 if self.waiting.is_empty() || is_delayed {
-                    self.write_back_early(slots, changed);
+                    self.write_back_early(slots, changed, now);
                     return commits;
                 }
                 self.begin(slots, changed, now);
@@ -95,16 +110,15 @@ impl InPlaceCommitter {
         }
     }
 
-    fn write_back_early(&mut self, slots: &mut Slots, changed: &mut Vec<u32>) {
-        while self.early_bytes_left > 0
-            && let Some(&slot) = self.waiting.get(self.early_logs)
-        {
+    fn write_back_early(&mut self, slots: &mut Slots, changed: &mut Vec<u32>, now: Micros) {
+        while now >= self.early_at() {
+            let slot = self.waiting[self.early_logs];
             self.early_logs += 1;
             // A log that has left this route would wait for a commit that never comes.
             if let Some((log, _)) = linked(slots, slot, self.journal)
                 && log.gathered_bytes() > 0
             {
-                self.early_bytes_left = self.early_bytes_left.saturating_sub(log.gathered_bytes());
+                self.early_bytes += log.gathered_bytes();
                 log.write_gathered(WriteBack::WholePages);
                 changed.push(slot);
             }
@@ -171,9 +185,10 @@ impl InPlaceCommitter {
 
     /// A delay may last as long as the early write-back and the fixed costs that it saves.
     fn end(&mut self, now: Micros) {
-        self.early_bytes_left = self.commit_bytes / RESERVE_PART;
-        let (cost, took) = (self.cost_bytes(), now.since(self.began).0);
-        let delay = took * (cost + self.early_bytes_left) / (cost + self.commit_bytes);
+        (self.ended, self.took, self.early_bytes) = (now, now.since(self.began), 0);
+        self.last_cost_bytes = self.cost_bytes();
+        let (cost, took) = (self.last_cost_bytes, self.took.0);
+        let delay = took * (cost + self.commit_bytes / RESERVE_PART) / (cost + self.commit_bytes);
         self.delayed_until = now.plus(Micros(delay.min(took / 2)));
         self.in_flight.clear();
     }
