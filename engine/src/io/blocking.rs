@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::Io;
-use super::background::Work;
+use super::background::{PassProgress, Work};
 use super::buffers::{BufList, Pool, Window};
 use super::drive_budget::{BackgroundTurn, DriveBudget, POLL_INTERVAL, Transfer};
 use super::op::{
@@ -47,6 +47,7 @@ pub struct BlockingFs<'a, I: Io> {
     /// The number of reserve files that must stay.
     reserves_kept: usize,
     budget: Option<Arc<DriveBudget>>,
+    pass: PassProgress,
 }
 
 impl<'a, I: Io> BlockingFs<'a, I> {
@@ -61,6 +62,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
             defers_syncs: false,
             reserves_kept: RESERVES as usize,
             budget: None,
+            pass: PassProgress::default(),
         }
     }
 
@@ -84,13 +86,15 @@ impl<'a, I: Io> BlockingFs<'a, I> {
 
     /// Makes the cleaner's reads and writes give way to the durable appends of a drive. Each write
     /// is then flushed, or the next append would pay for it, so it can fail as a flush does. While
-    /// bulk appends are behind, it only starts its write-back.
+    /// bulk appends are behind, it only starts its write-back. Each call begins a pass.
     pub fn set_budget(&mut self, budget: Option<Arc<DriveBudget>>) {
+        self.pass = budget.as_deref().map(DriveBudget::begin_pass).unwrap_or_default();
         self.budget = budget;
     }
 
     /// Returns `None` if the transfer need not give way.
     fn await_turn(&mut self, bytes: usize) -> Result<Option<BackgroundTurn>, Errno> {
+        self.pass.moved_bytes += bytes as u64;
         let budget = self.budget.clone().filter(|_| bytes >= BUDGETED_BYTES_MIN);
         let Some(budget) = budget.filter(|it| it.has_appends(self.io.now())) else {
             return Ok(None);
@@ -145,6 +149,17 @@ impl<'a, I: Io> BlockingFs<'a, I> {
                 return Ok(one);
             }
         }
+    }
+
+    fn flush(&mut self, flush: Op) -> Result<(), Errno> {
+        if self.defers_syncs {
+            return Ok(());
+        }
+        let began = self.io.now();
+        self.run_plain(flush)?;
+        let now = self.io.now();
+        self.budget.iter().for_each(|it| it.note_pass_flush(&self.pass, now.since(began), now));
+        Ok(())
     }
 
     fn run_plain(&mut self, op: Op) -> Result<(), Errno> {
@@ -356,7 +371,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     }
 
     pub fn fdatasync(&mut self, file: FileId) -> Result<(), Errno> {
-        if self.defers_syncs { Ok(()) } else { self.run_plain(Op::Fdatasync { file }) }
+        self.flush(Op::Fdatasync { file })
     }
 
     /// Runs `work` without its fdatasync and directory fsync calls. The files are not durable until
@@ -383,11 +398,7 @@ impl<'a, I: Io> BlockingFs<'a, I> {
     }
 
     pub fn sync_dir(&mut self, path: &Path) -> Result<(), Errno> {
-        if self.defers_syncs {
-            Ok(())
-        } else {
-            self.run_plain(Op::SyncDir { path: path.to_path_buf() })
-        }
+        self.flush(Op::SyncDir { path: path.to_path_buf() })
     }
 
     pub fn rename(&mut self, from: &Path, to: &Path) -> Result<(), Errno> {

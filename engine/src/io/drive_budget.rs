@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use super::append_lag::AppendLag;
-use super::background::{Patience, Reservation, Shares, Work};
+use super::background::{PassProgress, Patience, Reservation, Shares, Work};
 use crate::types::Micros;
 
 /// The window has at least this much for each shard of the drive, and a shard asks for no less.
@@ -34,6 +34,12 @@ const QUEUEING_FACTOR: u64 = 3;
 /// Each period begins with the smallest window, so that the unloaded latency can be seen.
 const PERIOD: Micros = Micros(5_000_000);
 const DRAINED_FOR: Micros = Micros(50_000);
+/// A compaction pass is starved if it is this far behind its share, and a flush takes this multiple
+/// of the time after which an append is late.
+const PASS_LAG_BYTES_MAX: u64 = 4 << 20;
+const SLOW_FLUSH_FACTOR: u64 = 4;
+/// It counts as starved until it has caught up, or has made no flush for this long.
+const STARVED_FOR: Micros = Micros(500_000);
 
 /// Concurrent samples may overwrite each other's step, which only slows the adaptation.
 #[derive(Debug)]
@@ -53,6 +59,7 @@ pub struct DriveBudget {
     /// The bytes that the logs and journals have given the drive.
     appended_bytes: AtomicU64,
     spare_bytes: AtomicU64,
+    starved_until_us: AtomicU64,
 }
 
 /// A place in a drive's queue, and then the right to transfer. Dropping it releases its bytes.
@@ -120,6 +127,7 @@ impl DriveBudget {
             shares: Shares::default(),
             appended_bytes: 0.into(),
             spare_bytes: 0.into(),
+            starved_until_us: 0.into(),
         })
     }
 
@@ -145,6 +153,26 @@ impl DriveBudget {
     /// Counts appended bytes that `work` will have to process.
     pub fn count_backlog(&self, work: Work, bytes: u64) {
         self.shares.count_backlog(work, bytes);
+    }
+
+    pub fn begin_pass(&self) -> PassProgress {
+        PassProgress { backlog_before: self.shares.backlog_bytes(Work::Compaction), moved_bytes: 0 }
+    }
+
+    /// Takes the time of one of the cleaner's flushes. It needs six for each segment, one after the
+    /// other, so behind a long queue it cannot use its share.
+    pub fn note_pass_flush(&self, pass: &PassProgress, latency: Micros, now: Micros) {
+        let due_bytes = self.shares.backlog_bytes(Work::Compaction) - pass.backlog_before;
+        let is_slow = latency.0 > SLOW_FLUSH_FACTOR * self.lag.late_after().0;
+        let is_starved = (is_slow || self.is_cleaner_starved(now))
+            && due_bytes > pass.moved_bytes + PASS_LAG_BYTES_MAX;
+        self.starved_until_us.store(if is_starved { now.plus(STARVED_FOR).0 } else { 0 }, Relaxed);
+    }
+
+    /// Returns true while bulk appends to compacted topics must wait, or the disk would fill.
+    #[inline]
+    pub fn is_cleaner_starved(&self, now: Micros) -> bool {
+        now.0 < self.starved_until_us.load(Relaxed)
     }
 
     /// Returns true if a background transfer may begin: the durable appends keep up, or its share

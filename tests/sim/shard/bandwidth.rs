@@ -4,7 +4,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use ringlog_engine::format::batch::Codec;
-use ringlog_engine::io::background::Work;
+use ringlog_engine::format::builder::BatchBuilder;
+use ringlog_engine::io::background::{PassProgress, Work};
 use ringlog_engine::io::drive_budget::{BackgroundTurn, DriveBudget, QUANTUM_BYTES, Transfer};
 use ringlog_engine::io::send_path::SendPath;
 use ringlog_engine::io::sim::{FaultEffect, On};
@@ -160,4 +161,28 @@ fn writes_leave_the_shards_thread_while_the_kernel_holds_them_up() {
     assert_eq!([write(0, 20_000), write(0, 20_000)], [WriteHow::Plain; 2]);
     assert_eq!([write(0, 0), write(4_000_000, 0)], [WriteHow::Ahead; 2]);
     assert_eq!(write(2_000_000, 0), WriteHow::Plain);
+}
+
+#[test]
+fn bulk_appends_to_a_compacted_topic_wait_while_slow_flushes_starve_its_cleaner() {
+    for is_compacted in [false, true] {
+        let setup = Setup::default().log(|log| log.compacted = is_compacted);
+        let mut server = SimShard::create(SEED, &setup);
+        let (handle, mut wire) = (server.handles[0], server.connect());
+        let mut pass = server.budget.begin_pass();
+        server.budget.count_backlog(Work::Compaction, 8 << 20);
+        let mut waits = |pass: &PassProgress, flush_ms, records| {
+            server.run_us(600_000);
+            let (began, mut batch) = (server.world.now(), BatchBuilder::new());
+            (0..records).for_each(|_| batch.append(Some(b"key"), Some(&[0; 1000]), &[], 0));
+            server.budget.note_pass_flush(pass, Micros::from_ms(flush_ms), began);
+            server.produce(&mut wire, handle, batch.finish(Codec::None, None).unwrap());
+            server.world.now().since(began) > Micros::from_ms(100)
+        };
+        assert_eq!(waits(&pass, 50, 100), is_compacted);
+        assert!(!waits(&pass, 50, 1), "the append is small");
+        assert!(!waits(&pass, 1, 100), "the flush was fast");
+        pass.moved_bytes = 24 << 20;
+        assert!(!waits(&pass, 50, 100), "the cleaner has caught up");
+    }
 }

@@ -102,6 +102,15 @@ impl AppendAdmission {
             || self.grants.admit(&mut meter.permit, handle, bytes as u64, now)
     }
 
+    /// Returns true if an append to a compacted topic must wait for the cleaner. A small one never
+    /// does.
+    pub fn awaits_cleaner(&self, meter: &mut AppendMeter, bytes: usize, now: Micros) -> bool {
+        self.budget.is_cleaner_starved(now) && {
+            meter.leave_queue();
+            meter.is_bulk(bytes, self.burst, now)
+        }
+    }
+
     /// Accounts for an append that was admitted and staged in this step.
     #[inline]
     pub fn charge(&mut self, meter: &mut AppendMeter, end: StagedEnd, bytes: usize, now: Micros) {

@@ -38,18 +38,22 @@ impl Appender<'_> {
             return Some(Delay::Backpressure);
         }
         let (drive, meter, now) = (partition.drive(), &mut self.state.meter, cx.events.now());
-        let is_admitted = if partition.log().config().flush.flushes_at_once() {
-            cx.disk.appends(drive).admit(meter, partition.handle(), bytes, now)
-        } else {
-            let dirty_bytes = || partition.dirty_bytes() + bytes as u64;
-            !is_paced(cx, partition)
-                || cx.disk.appends(drive).admit_write_back(
-                    meter,
-                    partition.handle(),
-                    dirty_bytes(),
-                    now,
-                )
-        };
+        let config = partition.log().config();
+        let is_admitted =
+            if config.compacted && cx.disk.appends(drive).awaits_cleaner(meter, bytes, now) {
+                false
+            } else if config.flush.flushes_at_once() {
+                cx.disk.appends(drive).admit(meter, partition.handle(), bytes, now)
+            } else {
+                let dirty_bytes = || partition.dirty_bytes() + bytes as u64;
+                !is_paced(cx, partition)
+                    || cx.disk.appends(drive).admit_write_back(
+                        meter,
+                        partition.handle(),
+                        dirty_bytes(),
+                        now,
+                    )
+            };
         if !is_admitted {
             cx.metrics.count(|sum| sum.drive_budget_waits += 1);
             return Some(Delay::Backpressure);
