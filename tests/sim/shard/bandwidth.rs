@@ -186,3 +186,19 @@ fn bulk_appends_to_a_compacted_topic_wait_while_slow_flushes_starve_its_cleaner(
         assert!(!waits(&pass, 50, 100), "the cleaner has caught up");
     }
 }
+
+#[test]
+fn a_linger_does_not_hold_up_a_commit_in_place() {
+    let setup = Setup { journal: Some(JournalConfig::default()), ..Setup::default() };
+    let mut server = SimShard::create(SEED, &setup.flush("group:500ms"));
+    server.meter.overrule(true);
+    let (handle, mut wire) = (server.handles[0], server.connect());
+    // A log learns its route when it is planned.
+    wire.produce(handle, AckLevel::Policy, &timed_batch(1, Codec::None));
+    server.run_us(600_000);
+    assert!(wire.poll().is_some());
+    wire.produce(handle, AckLevel::Policy, &timed_batch(1, Codec::None));
+    server.run_us(100_000);
+    assert!(wire.poll().is_some());
+    assert_eq!(server.counters().appends_gathered, 1);
+}

@@ -12,7 +12,7 @@ use crate::log::op_sink::Task;
 use crate::log::prealloc::rate::Rate;
 use crate::log::segments::Segments;
 use crate::log::segments::segment::{Phase, Segment};
-use crate::policy::flush::{FlushDecision, FlushState, decide};
+use crate::policy::flush::{FlushDecision, FlushPolicy, FlushState, decide};
 use crate::throttle::log_seldom;
 use crate::types::{Micros, Offset};
 
@@ -36,6 +36,8 @@ impl Durable {
         let is_asked = cx.is_closing() || self.old_policy.is_some();
         let is_group_without_linger = cx.policy.linger() == Some(Micros(0));
         let is_gathered = self.is_flushing_gathered();
+        // A linger would hold up the other logs of the commit, and the next commit.
+        let policy = if is_gathered { FlushPolicy::default() } else { cx.policy };
         let may_delay = is_group_without_linger
             && !(is_asked || is_gathered)
             && rate.flush_bytes() < DELAYED_BYTES_MAX;
@@ -61,7 +63,7 @@ impl Durable {
             let is_due = is_asked || is_checkpoint || is_gathered;
             let state = flush_state(segment, is_due, wanted, cx.now);
             let is_written = segment.progress().written() == segment.progress().staged();
-            match decide(cx.policy, &state, cx.now) {
+            match decide(policy, &state, cx.now) {
                 FlushDecision::No => {}
                 FlushDecision::At(time) => cx.wake.at(time),
                 FlushDecision::Now
