@@ -87,6 +87,8 @@ pub struct BackgroundTurn {
     share: Option<Share>,
     permit: Option<DrivePermit>,
     is_against_appends: bool,
+    /// It needs no share any more, however often it asks before it begins.
+    has_passed: bool,
 }
 
 impl BackgroundTurn {
@@ -183,8 +185,7 @@ impl DriveBudget {
         Transfer { work, bytes, fits_window }: Transfer,
         now: Micros,
     ) -> bool {
-        // One with a permit has been let through before, and bulk appends may queue behind it.
-        if turn.permit.is_none() && self.lag.is_active(now) {
+        if !turn.has_passed && self.lag.is_active(now) {
             turn.is_against_appends = self.lag.is_behind(now);
             if turn.is_against_appends || !fits_window {
                 let share = turn.share.get_or_insert_with(|| Share {
@@ -199,7 +200,7 @@ impl DriveBudget {
             }
             self.lag.note_background();
         }
-        turn.share = None;
+        (turn.share, turn.has_passed) = (None, true);
         self.admit(&mut turn.permit, bytes, now)
     }
 

@@ -57,7 +57,9 @@ fn share_beside_a_flood(work: Work, backlog_part: u64) -> u64 {
         budget.count_appended(4 << 20);
         budget.count_backlog(work, (4 << 20) / backlog_part);
         while budget.admit_background(&mut turn, transfer, began.plus(Micros::from_ms(50))) {
-            transfers += 1;
+            let now = began.plus(Micros::from_ms(50));
+            assert!(budget.admit_background(&mut turn, transfer, now), "a fetch asks twice");
+            (turn, transfers) = (BackgroundTurn::default(), transfers + 1);
             assert!(transfers < 100_000, "it does not give way");
         }
         budget.end_timing(began.plus(Micros::from_ms(100)));
