@@ -250,6 +250,12 @@ impl JournalTail {
         self.written = end;
     }
 
+    /// The end of the records that are in their segment's file. The log's written offset also
+    /// covers those that only the journal has.
+    pub fn written(&self) -> Offset {
+        self.written
+    }
+
     /// Drops the appends that are written, and are journaled or lie before `flushed`.
     pub fn trim(&mut self, flushed: Offset) {
         while let Some(first) = self.spans.front()

@@ -213,8 +213,8 @@ impl Partition {
 
     /// Flushes the gathered appends that are written. The others wait for the next commit.
     pub(crate) fn flush_gathered(&mut self) {
-        if !self.health.is_poisoned() {
-            let (waiting, end) = (self.tail.waiting_appends(), self.durable.written());
+        if self.small_route == Route::Gathered && !self.health.is_poisoned() {
+            let (waiting, end) = (self.tail.waiting_appends(), self.tail.written());
             self.tail.trim(end);
             self.routes.gathered += waiting - self.tail.waiting_appends();
             self.durable.flush_gathered(end);
@@ -225,7 +225,7 @@ impl Partition {
     /// Returns true while records before `end` are being written. A log that has met an error is
     /// left to its own retries, and may have given these offsets to appends that still gather.
     pub(crate) fn is_writing(&self, end: Offset) -> bool {
-        self.durable.written() < end && !self.write.is_idle() && self.health.is_healthy()
+        self.tail.written() < end && !self.write.is_idle() && self.health.is_healthy()
     }
 
     pub(crate) fn is_flushing_gathered(&self) -> bool {
