@@ -34,8 +34,10 @@ pub(super) fn refill<I: Io>(
             let wanted = bytes_max - ready_bytes;
             let window = window.get_or_insert_with(|| cx.pool.window_past_bound(wanted));
             let max = part.len().min(wanted as u32);
-            if !copy_cached(cx, part, max, window) {
-                if at == 0 && is_evicted(cx, part, max) {
+            // A copy that misses starts the kernel's read-ahead, whose pages nobody would check.
+            let is_gone = !part.was_just_cached(cx.events.now()) && is_evicted(cx, part, max);
+            if is_gone || !copy_cached(cx, part, max, window) {
+                if at == 0 && (is_gone || is_evicted(cx, part, max)) {
                     cx.disk.queue_reload(conn);
                 } else if at == 0 {
                     cx.disk.queue_streamed_read((*drive).into(), conn, read(cx, part));

@@ -30,9 +30,6 @@ const UNBUDGETED_BYTES_MAX: u64 = 16 << 10;
 /// Shorter sends always copy: a zero-copy send has two completions, which cost more than the copy.
 const SEND_ZC_BYTES_MIN: usize = 16 << 10;
 
-/// Pages that were cached this recently are taken to be there still.
-const CACHED_FOR: Micros = Micros(10_000);
-
 /// How a connection gets more bytes for its frames.
 pub(super) enum Intake {
     Receive(Op),
@@ -440,7 +437,7 @@ fn send_len(part: &FilePart) -> u32 {
 /// Returns true if the page cache has the next bytes of a part. Otherwise it queues their reload,
 /// because their send would read the drive on this thread, and nobody would check them.
 fn await_if_evicted<I: Io>(cx: &mut Context<'_, I>, id: ConnId, part: &FilePart) -> bool {
-    let is_cached = part.cached_at.is_some_and(|at| cx.events.now().since(at) < CACHED_FOR)
+    let is_cached = part.was_just_cached(cx.events.now())
         || cx.events.is_resident(part.range.file.id(), part.pos(), send_len(part));
     if !is_cached {
         cx.disk.queue_reload(id);

@@ -105,8 +105,15 @@ pub(super) struct FilePart {
 }
 
 impl FilePart {
+    /// Pages that were cached this recently are taken to be there still.
+    const CACHED_FOR: Micros = Micros(10_000);
+
     pub fn new(range: FileRange, handle: Handle, cached_at: Micros) -> FilePart {
         FilePart { range, handle, taken_bytes: 0, cached_at: Some(cached_at), is_reloaded: false }
+    }
+
+    pub fn was_just_cached(&self, now: Micros) -> bool {
+        self.cached_at.is_some_and(|at| now.since(at) < FilePart::CACHED_FOR)
     }
 
     /// The position of the bytes that are left.
