@@ -25,8 +25,8 @@ const NONE: u64 = u64::MAX;
 pub struct AppendLag {
     waiting_since_us: AtomicU64,
     bytes_before: AtomicU64,
-    /// Other work has had the drive since the last timed append.
-    had_background: AtomicBool,
+    /// Other work has had the drive since the last timed append, or this one is timed late.
+    is_disturbed: AtomicBool,
     /// The bytes that the drive got while the last append waited.
     commit_bytes: AtomicU64,
     /// A low quantile, so that neither one lucky append nor a stall decides it.
@@ -42,7 +42,7 @@ impl Default for AppendLag {
         let (behind_until_us, behind_sum_us, active_until_us) = Default::default();
         AppendLag {
             waiting_since_us: NONE.into(),
-            had_background: false.into(),
+            is_disturbed: false.into(),
             bytes_before,
             commit_bytes,
             unloaded_us,
@@ -63,7 +63,7 @@ impl AppendLag {
 
     /// Ends the timing of an append that is durable, or never will be.
     pub(super) fn end(&self, now: Micros, drive_bytes: u64) {
-        let had_background = self.had_background.swap(false, Relaxed);
+        let is_disturbed = self.is_disturbed.swap(false, Relaxed);
         let since = self.waiting_since_us.load(Relaxed);
         let (latency, unloaded) = (now.0.saturating_sub(since), self.unloaded_us.load(Relaxed));
         if latency > self.late_after().0 {
@@ -75,7 +75,7 @@ impl AppendLag {
         self.commit_bytes.store(bytes, Relaxed);
         if latency < unloaded {
             self.unloaded_us.store(unloaded - (unloaded - latency) / 4, Relaxed);
-        } else if bytes < UNLOADED_BYTES_MAX && !had_background {
+        } else if bytes < UNLOADED_BYTES_MAX && !is_disturbed {
             let step = (latency - unloaded).min(unloaded.max(LATE_MIN.0)) / 16;
             self.unloaded_us.store(unloaded + step, Relaxed);
         }
@@ -83,8 +83,9 @@ impl AppendLag {
         self.waiting_since_us.store(NONE, Relaxed);
     }
 
-    pub(super) fn note_background(&self) {
-        self.had_background.store(true, Relaxed);
+    /// Keeps the timed append from counting as unloaded.
+    pub fn note_disturbance(&self) {
+        self.is_disturbed.store(true, Relaxed);
     }
 
     pub(super) fn commit_bytes(&self) -> u64 {

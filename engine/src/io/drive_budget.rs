@@ -198,7 +198,7 @@ impl DriveBudget {
             } else {
                 self.spare_bytes.fetch_add(bytes, Relaxed);
             }
-            self.lag.note_background();
+            self.lag.note_disturbance();
         }
         (turn.share, turn.has_passed) = (None, true);
         self.admit(&mut turn.permit, bytes, now)

@@ -204,3 +204,19 @@ fn a_linger_does_not_hold_up_a_commit_in_place() {
     assert!(wire.poll().is_some());
     assert_eq!(server.counters().appends_gathered, 1);
 }
+
+#[test]
+fn background_work_gives_way_to_waiting_appends_although_no_new_one_arrives() {
+    let mut server = SimShard::create(SEED, &Setup { partitions: 2, ..Setup::default() });
+    let (mut wire, handles) = (server.connect(), server.handles.clone());
+    for (dir, us) in [("t-0/", 100_000), ("t-1/", 3_000_000)] {
+        server.world.faults(|it| it.plan(On::Fdatasync, dir, 1, FaultEffect::DelayUs(us)));
+    }
+    for handle in handles {
+        wire.produce(handle, AckLevel::Policy, &timed_batch(1, Codec::None));
+    }
+    server.run_us(2_000_000);
+    assert!(server.budget.lag().is_behind(server.world.now()));
+    server.run_us(1_200_000);
+    assert!(!server.budget.lag().is_behind(server.world.now()));
+}

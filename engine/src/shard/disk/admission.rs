@@ -22,6 +22,8 @@ const SMALL_BURST_BYTES: u64 = 64 << 10;
 const SMALL_AFTER: Micros = Micros(100_000);
 /// One small append at a time is timed, and no more often than this.
 const SAMPLE_EVERY: Micros = Micros(4_000);
+/// An older append is timed if no new one has come for this long.
+const SILENCE_MAX: Micros = Micros(50_000);
 
 /// A leaky bucket of one connection's durable appends, and the permit of the one that waits.
 #[derive(Debug, Default)]
@@ -60,6 +62,9 @@ pub(in crate::shard) struct AppendAdmission {
     /// The append of any size that this shard times for the drive's lag, and since when.
     timed: Option<(StagedEnd, Micros)>,
     time_at: Micros,
+    /// The append that will probably be acked last, and since when it waits. Producers send nothing
+    /// while their pipelines are full, which must not look like an idle drive.
+    last: Option<(StagedEnd, Micros)>,
     /// The time in which a small burst leaks out of its bucket.
     burst: Micros,
     /// The small append that is being timed, and when it was staged.
@@ -76,6 +81,7 @@ impl AppendAdmission {
             meter: Arc::clone(meter),
             timed: None,
             time_at: Micros(0),
+            last: None,
             burst: Micros(SMALL_BURST_BYTES / SMALL_BYTES_PER_US),
             sampled: None,
             sample_at: Micros(0),
@@ -128,14 +134,23 @@ impl AppendAdmission {
 
     /// Times an append that was staged in this step, if that is due. Its ack waits for a flush.
     #[inline]
-    pub fn time(&mut self, end: StagedEnd, linger: impl FnOnce() -> Micros, now: Micros) {
+    pub fn time(&mut self, end: StagedEnd, linger: Micros, now: Micros) {
+        self.note_last(end, now.plus(linger));
         if now >= self.time_at {
-            let since = now.plus(linger());
-            self.time_at = now.plus(SAMPLE_EVERY);
-            if self.budget.begin_timing(since) {
-                (self.timed, self.time_at) = (Some((end, since)), Micros::NEVER);
-                self.has_unsettled = true;
-            }
+            self.begin_timing(end, now.plus(linger), now);
+        }
+    }
+
+    /// Notes an append, or a flush for which acks wait, at the end of the drive's queue.
+    #[inline]
+    pub(super) fn note_last(&mut self, end: StagedEnd, since: Micros) {
+        (self.last, self.has_unsettled) = (Some((end, since)), true);
+    }
+
+    fn begin_timing(&mut self, end: StagedEnd, since: Micros, now: Micros) {
+        self.time_at = now.plus(SAMPLE_EVERY);
+        if self.budget.begin_timing(since) {
+            (self.timed, self.time_at) = (Some((end, since)), Micros::NEVER);
         }
     }
 
@@ -207,6 +222,16 @@ impl AppendAdmission {
             self.time_at =
                 if now.since(since) >= LATE_MIN { now } else { since.plus(SAMPLE_EVERY) };
         }
+        if now >= self.time_at
+            && let Some((end, since)) = self.last.filter(|(_, at)| now.since(*at) >= SILENCE_MAX)
+        {
+            if is_waiting(&end) {
+                self.begin_timing(end, since, now);
+                self.budget.lag().note_disturbance();
+            } else {
+                self.last = None;
+            }
+        }
         if let Some((end, since)) = self.sampled {
             let outcome = is_durable(&end);
             if outcome == Some(true) {
@@ -220,6 +245,7 @@ impl AppendAdmission {
             }
         }
         self.grants.settle(now, |end| is_durable(end) == Some(false));
-        self.has_unsettled = self.sampled.or(self.timed).is_some() || !self.grants.is_empty();
+        self.has_unsettled =
+            self.sampled.or(self.timed).or(self.last).is_some() || !self.grants.is_empty();
     }
 }

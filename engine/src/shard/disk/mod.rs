@@ -148,8 +148,14 @@ impl Drive {
         } else {
             match op.op {
                 Op::Write { .. } => self.slow_writes.begin(events.now()),
-                Op::Fdatasync { file } if owner.in_place_role == InPlaceRole::Leader => {
-                    self.flushes.lead_with(file);
+                Op::Fdatasync { file } => {
+                    if owner.in_place_role == InPlaceRole::Leader {
+                        self.flushes.lead_with(file);
+                    }
+                    if log.first_flush_waiter().is_some() {
+                        let end = StagedEnd { handle, offset: log.staged_end() };
+                        self.appends.note_last(end, events.now());
+                    }
                 }
                 _ => {}
             }

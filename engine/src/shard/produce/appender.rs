@@ -84,7 +84,7 @@ impl Appender<'_> {
         }
         let policy = partition.log().config().flush;
         if policy.promises_durable() {
-            cx.disk.appends(drive).time(end, || policy.linger().unwrap_or_default(), now);
+            cx.disk.appends(drive).time(end, policy.linger().unwrap_or_default(), now);
         }
         if policy.flushes_at_once() {
             cx.disk.appends(drive).charge(meter, end, bytes, now);
