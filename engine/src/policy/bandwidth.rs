@@ -29,10 +29,10 @@ const JUDGED_LENGTH_MIN: Micros = Micros(550_000);
 /// The percentages of the journal's throughput that a trial must reach, and later keep.
 const GAIN_PERCENT: u64 = 105;
 const KEPT_PERCENT: u64 = 90;
-/// One window below this percentage ends a trial, unless long commits have made it too coarse.
+/// One window below this percentage ends a trial.
 const LOSS_PERCENT: u64 = 80;
 const FINE_WINDOW_MAX: Micros = Micros(WINDOW.0 + WINDOW.0 / 8);
-/// The pause after such a trial is at least this long.
+/// The least pause after such a trial, and after one that ends below `KEPT_PERCENT`.
 const BACKOFF_AFTER_LOSS: Micros = Micros(32_000_000);
 /// With smaller flushes, partial blocks and metadata cost more than the journal does.
 const FLUSH_BYTES_MIN: u64 = 8 << 10;
@@ -114,6 +114,13 @@ impl DriveWindow {
             && SPARE_PART * self.spare_bytes <= self.transfers.drive_bytes()
     }
 
+    /// Returns true if this window alone shows the throughput in place. Long commits make it too
+    /// coarse, and the first one may still belong to the journal.
+    fn is_telling(&self) -> bool {
+        self.length <= FINE_WINDOW_MAX
+            && 4 * self.transfers.journal_bytes <= self.transfers.segment_bytes
+    }
+
     fn is_worth_a_trial(&self) -> bool {
         let it = &self.transfers;
         let waste = it.repeated_bytes() + it.flushes * FLUSH_COST_BYTES;
@@ -175,8 +182,8 @@ impl BandwidthRule {
         } else if is_calm {
             self.recent = None;
         } else if matches!(self.limit, Limit::Trial)
-            && window.length <= FINE_WINDOW_MAX
-            && self.has_lost(&window)
+            && window.is_telling()
+            && self.is_below(LOSS_PERCENT, &window)
         {
             self.back_off(BACKOFF_AFTER_LOSS, now);
         } else if let Some(recent) = &mut self.recent {
@@ -190,9 +197,9 @@ impl BandwidthRule {
     }
 
     /// A pause of the producers is no loss, so this counts only the time in which appends waited.
-    fn has_lost(&self, window: &DriveWindow) -> bool {
+    fn is_below(&self, percent: u64, window: &DriveWindow) -> bool {
         per_second(window.transfers.segment_bytes, window.behind.min(window.length))
-            < self.journal_rate / 100 * LOSS_PERCENT
+            < self.journal_rate / 100 * percent
     }
 
     fn change_if_due(&mut self, recent: &DriveWindow, now: Micros) {
@@ -214,7 +221,9 @@ impl BandwidthRule {
             }
             Limit::Bandwidth if now >= self.change_at => *self = BandwidthRule::default(),
             Limit::Bandwidth if reaches(KEPT_PERCENT) => {}
-            Limit::Trial if self.has_lost(recent) => self.back_off(BACKOFF_AFTER_LOSS, now),
+            Limit::Trial if self.is_below(KEPT_PERCENT, recent) => {
+                self.back_off(BACKOFF_AFTER_LOSS, now)
+            }
             Limit::Trial | Limit::Bandwidth => self.back_off(BACKOFF[0], now),
         }
     }
@@ -302,6 +311,11 @@ mod tests {
     #[test]
     fn a_trial_that_clearly_loses_costs_one_window_in_half_a_minute() {
         assert_eq!(Drive::default().run(25, |is_limited| window(is_limited, 200, 25)), 1);
+    }
+
+    #[test]
+    fn a_trial_that_narrowly_loses_is_not_repeated_for_half_a_minute() {
+        assert_eq!(Drive::default().run(25, |is_limited| window(is_limited, 200, 43)), 4);
     }
 
     #[test]
