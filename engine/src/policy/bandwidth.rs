@@ -22,6 +22,8 @@ const SATURATED_PERCENT: u64 = 90;
 const SPARE_PART: u64 = 4;
 /// An `fdatasync` takes a drive about as long as this many bytes.
 const FLUSH_COST_BYTES: u64 = 32 << 10;
+/// Smaller commits wait for their flush, and not for their bytes, however late they seem.
+const COMMIT_BYTES_MIN: u64 = 4 * FLUSH_COST_BYTES;
 /// Nothing is tried unless one part in this many of the drive's work could be saved.
 const WASTE_PART: u64 = 16;
 /// No route is judged by less than this, which is the faded sum of three short windows.
@@ -54,6 +56,8 @@ pub struct Transfers {
     pub zero_bytes: u64,
     /// The flushes for `in_place_bytes`.
     pub flushes: u64,
+    /// The commits for `journal_bytes`.
+    pub commits: u64,
 }
 
 impl Transfers {
@@ -64,6 +68,7 @@ impl Transfers {
         self.segment_bytes += other.segment_bytes;
         self.zero_bytes += other.zero_bytes;
         self.flushes += other.flushes;
+        self.commits += other.commits;
     }
 
     pub(crate) fn drive_bytes(&self) -> u64 {
@@ -105,6 +110,7 @@ impl DriveWindow {
                 segment_bytes: sum(old.segment_bytes, new.segment_bytes),
                 zero_bytes: sum(old.zero_bytes, new.zero_bytes),
                 flushes: sum(old.flushes, new.flushes),
+                commits: sum(old.commits, new.commits),
             },
         }
     }
@@ -126,6 +132,7 @@ impl DriveWindow {
         let waste = it.repeated_bytes() + it.flushes * FLUSH_COST_BYTES;
         self.is_behind_for(if it.journal_bytes > 0 { SATURATED_PERCENT } else { BUSY_PERCENT })
             && WASTE_PART * waste > it.record_bytes()
+            && it.journal_bytes >= it.commits * COMMIT_BYTES_MIN
             // A checkpoint that writes more than has arrived is soon over.
             && 3 * it.segment_bytes <= 4 * it.record_bytes()
     }
@@ -259,6 +266,7 @@ mod tests {
                 segment_bytes,
                 flushes,
                 zero_bytes: 0,
+                commits: journal_bytes >> 20,
             },
         }
     }
@@ -316,6 +324,16 @@ mod tests {
     #[test]
     fn a_trial_that_narrowly_loses_is_not_repeated_for_half_a_minute() {
         assert_eq!(Drive::default().run(25, |is_limited| window(is_limited, 200, 43)), 4);
+    }
+
+    #[test]
+    fn a_slow_flush_is_no_lack_of_bandwidth() {
+        let slow_flush = |is_limited| {
+            let mut window = DriveWindow { behind: WINDOW, ..window(is_limited, 25, 90) };
+            window.transfers.commits = window.transfers.journal_bytes / (64 << 10);
+            window
+        };
+        assert_eq!(Drive::default().run(60, slow_flush), 0);
     }
 
     #[test]

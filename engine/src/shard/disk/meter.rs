@@ -17,6 +17,7 @@ pub struct DriveMeter {
     segment_bytes: AtomicU64,
     zero_bytes: AtomicU64,
     flushes: AtomicU64,
+    commits: AtomicU64,
     /// No shard waits for this lock: one that finds it taken leaves the window to its holder.
     judge: Mutex<Judge>,
 }
@@ -43,14 +44,21 @@ impl DriveMeter {
     }
 
     pub(super) fn add(&self, transfers: &Transfers) {
-        let Transfers { journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes } =
-            *transfers;
+        let Transfers {
+            journal_bytes,
+            in_place_bytes,
+            segment_bytes,
+            zero_bytes,
+            flushes,
+            commits,
+        } = *transfers;
         for (sum, part) in [
             (&self.journal_bytes, journal_bytes),
             (&self.in_place_bytes, in_place_bytes),
             (&self.segment_bytes, segment_bytes),
             (&self.zero_bytes, zero_bytes),
             (&self.flushes, flushes),
+            (&self.commits, commits),
         ] {
             if part > 0 {
                 sum.fetch_add(part, Relaxed);
@@ -69,6 +77,7 @@ impl DriveMeter {
             segment_bytes: self.segment_bytes.swap(0, Relaxed),
             zero_bytes: self.zero_bytes.swap(0, Relaxed),
             flushes: self.flushes.swap(0, Relaxed),
+            commits: self.commits.swap(0, Relaxed),
         };
         let (behind_sum, spare_bytes) = (budget.lag().behind_sum(), budget.take_spare_bytes());
         let behind = behind_sum.since(std::mem::replace(&mut judge.behind_sum, behind_sum));

@@ -327,7 +327,8 @@ impl Journal {
             Planned::Write(op) => {
                 let last = self.committer.last();
                 self.pacer.count_commit(last.bytes);
-                let transfers = Transfers { journal_bytes: last.bytes, ..Transfers::default() };
+                let transfers =
+                    Transfers { journal_bytes: last.bytes, commits: 1, ..Transfers::default() };
                 cx.disk.count(self.drive, &transfers);
                 let is_short =
                     self.write_behind.is_some_and(|it| it.writes_early(cx.pool.in_use()));
