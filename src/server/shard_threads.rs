@@ -277,7 +277,7 @@ impl ShardThread {
         ShardConfig {
             id: self.id,
             fetch: FetchConfig {
-                forced_path: config.fetch_path.forced(),
+                forced_path: config.fetch_path.forced_on(self.kind),
                 cold_reads: self.tuning.cold_reads,
                 is_unchecked: config.check_reads == CheckReadsFlag::Off,
             },

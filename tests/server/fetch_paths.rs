@@ -164,6 +164,8 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
             }
             read_slowly(raw_fetch(&server, handle), &files, &what);
             let used = match path {
+                FetchPathFlag::SendZc if engine != "uring" => "fetch_bytes_send",
+                FetchPathFlag::RingSplice if engine != "uring" => "fetch_bytes_splice",
                 FetchPathFlag::Send => "fetch_bytes_send",
                 FetchPathFlag::SendZc => "fetch_bytes_send_zc",
                 FetchPathFlag::Auto | FetchPathFlag::Sendfile => "fetch_bytes_sendfile",

@@ -83,12 +83,14 @@ impl Storage {
     ) -> Storage {
         let lacks_ring = engine == EngineKind::Syscall;
         let fetch_path = config.fetch_path.forced();
-        let sends_by_ring = matches!(fetch_path, Some(SendPath::SendZc | SendPath::RingSplice));
+        let used = config.fetch_path.forced_on(engine);
+        if let Some((asked, used)) = fetch_path.zip(used).filter(|(asked, used)| asked != used) {
+            let (asked, used) = (asked.name(), used.name());
+            tracing::warn!("--fetch-path {asked} needs the engine uring; using {used}");
+        }
         let is_ring = config.write_path == WritePathFlag::Ring;
-        if lacks_ring && (sends_by_ring || is_ring) {
-            tracing::warn!(
-                "--fetch-path send-zc and ring-splice, and --write-path ring, need the engine uring"
-            );
+        if lacks_ring && is_ring {
+            tracing::warn!("--write-path ring needs the engine uring; using pwritev2");
         }
         let lacks_cache = self.direct && fetch_path.is_some_and(SendPath::uses_page_cache);
         let is_cached = cold_reads == ColdReads::Cached;
@@ -105,7 +107,7 @@ impl Storage {
             ("--io", config.io == IoFlag::Direct && !self.direct),
             ("--prealloc", !config.prealloc.is_met_by(self.prealloc)),
             ("--write-path", lacks_ring && is_ring),
-            ("--fetch-path", lacks_cache || lacks_ring && sends_by_ring),
+            ("--fetch-path", lacks_cache || used != fetch_path),
             ("--cold-reads", config.cold_reads == ColdReadsFlag::Dontcache && is_cached),
             ("--flush-method", !uses_method),
         ];

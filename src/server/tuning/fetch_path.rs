@@ -4,6 +4,7 @@
 use clap::ValueEnum;
 use serde::Serialize;
 
+use crate::io::engine::EngineKind;
 use crate::io::send_path::SendPath;
 
 /// The method that sends fetched records.
@@ -36,6 +37,15 @@ impl FetchPathFlag {
             FetchPathFlag::Splice => Some(SendPath::Splice),
             FetchPathFlag::RingSplice => Some(SendPath::RingSplice),
         }
+    }
+
+    /// The forced path, or the one that replaces it on an engine without a ring.
+    pub(crate) fn forced_on(self, engine: EngineKind) -> Option<SendPath> {
+        self.forced().map(|path| match (path, engine) {
+            (SendPath::SendZc, EngineKind::Syscall) => SendPath::Send,
+            (SendPath::RingSplice, EngineKind::Syscall) => SendPath::Splice,
+            _ => path,
+        })
     }
 
     /// Tells the user of direct I/O that the forced path is not used.
