@@ -83,7 +83,7 @@ const DERIVED: [(&str, &[&str], &str); 6] = [
     ("waiters a flush", &["flush_waiters"], "flushes"),
     ("partitions a journal commit", &["journal_entries"], "journal_commits"),
     (
-        "bytes written a byte appended",
+        "bytes written per byte appended",
         &["bytes_in", "journal_bytes", "journal_erased_bytes", "zero_fill_bytes"],
         "bytes_in",
     ),

@@ -84,8 +84,13 @@ impl DriveMeter {
         let window = DriveWindow { length, behind, spare_bytes, transfers };
         let is_limited = judge.rule.judge(window, now);
         tracing::trace!(is_limited, ?window, "a drive's window has ended");
-        if !judge.is_overruled {
-            self.is_bandwidth_limited.store(is_limited, Relaxed);
+        if !judge.is_overruled && self.is_bandwidth_limited.swap(is_limited, Relaxed) != is_limited
+        {
+            tracing::debug!(
+                is_bandwidth_limited = is_limited,
+                ?window,
+                "a drive changes its route"
+            );
         }
     }
 }
