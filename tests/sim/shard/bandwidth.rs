@@ -220,3 +220,18 @@ fn background_work_gives_way_to_waiting_appends_although_no_new_one_arrives() {
     server.run_us(1_200_000);
     assert!(!server.budget.lag().is_behind(server.world.now()));
 }
+
+#[test]
+fn a_stalled_commit_in_place_does_not_delay_the_next_one_for_long() {
+    let setup = Setup { journal: Some(JournalConfig::default()), ..Setup::default() };
+    let mut server = SimShard::create(SEED, &setup);
+    server.meter.overrule(true);
+    let (handle, mut wire) = (server.handles[0], server.connect());
+    server.produce(&mut wire, handle, &timed_batch(1, Codec::None));
+    server.world.faults(|it| it.plan(On::Fdatasync, ".log", 1, FaultEffect::DelayUs(3_000_000)));
+    for (records, wait_us) in [(100, 3_010_000), (1, 400_000)] {
+        wire.produce(handle, AckLevel::Policy, &timed_batch(records, Codec::None));
+        server.run_us(wait_us);
+        assert!(wire.poll().is_some(), "{records} records");
+    }
+}

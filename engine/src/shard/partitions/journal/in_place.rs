@@ -24,6 +24,8 @@ const RESERVE_PART: u64 = 4;
 /// It waits for nearly all if their bytes are less than this multiple of its cost.
 const RESERVE_COSTS_MIN: u64 = 2;
 const MISSING_PART: u64 = 16;
+/// A stalled commit says nothing about the time that its producers need to send again.
+const DELAY_MAX: Micros = Micros(300_000);
 /// An early write-back costs its log a second write, so it is only this far ahead of the drive.
 const EARLY_LEAD: Micros = Micros(2_000);
 
@@ -189,7 +191,7 @@ impl InPlaceCommitter {
         self.last_cost_bytes = self.cost_bytes();
         let (cost, took) = (self.last_cost_bytes, self.took.0);
         let delay = took * (cost + self.commit_bytes / RESERVE_PART) / (cost + self.commit_bytes);
-        self.delayed_until = now.plus(Micros(delay.min(took / 2)));
+        self.delayed_until = now.plus(Micros(delay.min(took / 2)).min(DELAY_MAX));
         self.in_flight.clear();
     }
 }
