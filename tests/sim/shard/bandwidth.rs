@@ -195,10 +195,6 @@ fn a_linger_does_not_hold_up_a_commit_in_place() {
     let mut server = SimShard::create(SEED, &setup.flush("group:500ms"));
     server.meter.overrule(true);
     let (handle, mut wire) = (server.handles[0], server.connect());
-    // A log learns its route when it is planned.
-    wire.produce(handle, AckLevel::Policy, &timed_batch(1, Codec::None));
-    server.run_us(600_000);
-    assert!(wire.poll().is_some());
     wire.produce(handle, AckLevel::Policy, &timed_batch(1, Codec::None));
     server.run_us(100_000);
     assert!(wire.poll().is_some());
