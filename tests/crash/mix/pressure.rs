@@ -3,10 +3,10 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
-use std::sync::Arc;
 
+use ringlog_engine::io::background::Work;
 use ringlog_engine::io::buffers::CLASS_BYTES;
-use ringlog_engine::shard::ShardLimits;
+use ringlog_engine::shard::{DriveSetup, ShardLimits};
 use ringlog_wire::types::Micros;
 use tracing::info;
 
@@ -96,16 +96,23 @@ pub fn hold_buffers(it: &mut Simulation, server: &mut Server) {
     });
 }
 
-/// Tells each drive at random moments that its bandwidth is the limit, or no longer is.
+/// Tells each drive at random moments that its bandwidth is the limit, or no longer is. Now and
+/// then it also says that the cleaner starves.
 pub fn switch_routes(it: &mut Simulation, server: &mut Server) {
-    let meters: Vec<_> = server.drives.iter().map(|drive| Arc::clone(&drive.meter)).collect();
+    let drives = server.drives.clone();
     let us_max = it.pick(&[500, 5_000, 50_000]);
     it.spawn_alone(Role::RouteSwitch, async move |scene: Rc<Scene>, mut prng| {
         for _ in 0..=prng.below(40) {
-            let (drive, is_limited) = (prng.below(meters.len() as u64) as usize, prng.below(3) > 0);
-            scene.count_if(meters[drive].is_bandwidth_limited() != is_limited, "changes of route");
+            let (drive, is_limited) = (prng.below(drives.len() as u64) as usize, prng.below(3) > 0);
+            let DriveSetup { meter, budget, .. } = &drives[drive];
+            scene.count_if(meter.is_bandwidth_limited() != is_limited, "changes of route");
             info!(drive, is_limited, "the bandwidth rule is overruled");
-            meters[drive].overrule(is_limited);
+            meter.overrule(is_limited);
+            if prng.below(40) == 0 {
+                let pass = budget.begin_pass();
+                budget.count_backlog(Work::Compaction, 2 << 20);
+                budget.note_pass_flush(&pass, Micros::NEVER, scene.network.world.now());
+            }
             scene.network.sleep(Micros(prng.below(us_max))).await;
         }
     });
