@@ -1,7 +1,7 @@
 //! Notices that the kernel holds up a drive's writes, so that they leave the shard's thread.
 //!
-//! A write normally only copies, and is cheapest on that thread. But it sleeps while dirty pages are
-//! throttled or ext4's journal waits for the drive, and ext4 cannot be asked to fail instead.
+//! A write normally only copies, and is cheapest on that thread. But it sleeps while dirty pages
+//! are throttled or ext4's journal waits for the drive, and ext4 cannot be asked to fail instead.
 
 use crate::types::Micros;
 
