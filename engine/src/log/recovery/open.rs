@@ -360,6 +360,7 @@ impl<I: Io> Recovery<'_, '_, I> {
         }
         self.scanned = true;
         self.producers.replay_to(self.fs, self.dir, &self.segments, log.base)?;
+        self.producers.ensure_base_snapshot(self.fs, self.dir, log.base)?;
         let path = path_of(self.dir, log.base, FileKind::Log);
         self.close_last()?;
         let file = self.open_log(&path)?;

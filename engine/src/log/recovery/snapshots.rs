@@ -49,7 +49,7 @@ pub(super) struct Replay {
     wall: WallMs,
     now: Micros,
     expiration_ms: i64,
-    /// The directory may come from a takeover.
+    /// The directory may come from a takeover, and its segments may be evicted.
     has_store: bool,
     pub guesses: Guesses,
     /// The damage that the state has crossed since the last snapshot, and before that.
@@ -149,6 +149,7 @@ impl Replay {
             if self.end >= segment.end.end.get() {
                 continue;
             }
+            self.ensure_base_snapshot(fs, dir, segment.base)?;
             let (_, damage) =
                 self.replay(fs, dir, segment.base..segment.end.end, segment.end.pos)?;
             self.found_damage.extend(damage.into_iter().map(|damage| (segment.base, damage)));
@@ -450,6 +451,19 @@ impl Replay {
             return Ok(());
         }
         self.store(fs, dir, at)
+    }
+
+    /// Call this before a segment is read. Damage in it may lead to a guess, whose remedy derives
+    /// the state again from `base`. The earlier segments may be evicted by then.
+    pub fn ensure_base_snapshot<I: Io>(
+        &mut self,
+        fs: &mut BlockingFs<'_, I>,
+        dir: &Path,
+        base: Offset,
+    ) -> Result<(), OpenError> {
+        let is_known = self.end == base.get() && !self.state.lacks_batches();
+        let is_missing = base > Offset::ZERO && self.snapshots.binary_search(&base.get()).is_err();
+        if self.has_store && is_known && is_missing { self.store(fs, dir, base) } else { Ok(()) }
     }
 
     fn store<I: Io>(

@@ -1,6 +1,7 @@
 //! Transactions in one log: grants, markers, the last stable offset and aborted transactions.
 
 mod golden;
+mod guesses;
 mod model;
 
 use ringlog_engine::format::batch::{Codec, RECORDS, assign, scan};
