@@ -301,6 +301,10 @@ impl Ledger {
         }
     }
 
+    pub fn was_acked(&self, batch: usize) -> bool {
+        self.batches[batch].acked_in.is_some()
+    }
+
     /// With `remote.acks`, what a reader has seen must stay, as if it were acked.
     pub fn was_read<'a>(&mut self, found: impl Iterator<Item = (&'a i64, &'a Found)>) {
         for (offset, Found { value, .. }) in found {

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ringlog_engine::format::batch::{HEADER_LEN, scan};
+use ringlog_engine::format::batch::{BatchRef, HEADER_LEN, scan};
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::sim::World;
@@ -61,6 +61,7 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
             let batches =
                 Vec::from_iter(batches.filter(|it| it.header.is_control() == wants_marker));
             let batch = batches.get(it.prng.below(batches.len().max(1) as u64) as usize)?;
+            (!may_be_sent_again(it, log, batch)).then_some(())?;
             // Damage in front of a torn write cannot be told from it, if valid batches follow.
             let end = batch.pos + batch.bytes.len();
             let is_valid = |pos: &usize| scan(&intact[*pos..]).next().is_some_and(|it| it.crc_ok());
@@ -85,6 +86,17 @@ pub fn maybe_happen(it: &mut Simulation) -> Option<()> {
     it.scene.network.damaged.set(Some(LOGS[log]));
     it.mishap = Some(Mishap { log, name, intact, harm });
     Some(())
+}
+
+/// The retry of a damaged batch must be stored, so the remedy would leave it in the log twice.
+fn may_be_sent_again(it: &Simulation, log: usize, batch: &BatchRef<'_>) -> bool {
+    match &batch.header {
+        header if header.is_control() || !header.has_producer() => false,
+        header if header.is_transactional() => {
+            !it.scene.network.history.borrow().is_acked(log, header.base_offset)
+        }
+        _ => wear::number_of(batch).is_some_and(|number| !it.scene.ledger().was_acked(number)),
+    }
 }
 
 fn flip(it: &mut Simulation, path: &Path, bytes: std::ops::Range<usize>) -> Option<Harm> {

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use ringlog_engine::format::batch::scan;
+use ringlog_engine::format::batch::{BatchRef, scan};
 use ringlog_engine::format::checkpoint::parse_offsets;
 use ringlog_engine::format::damage;
 use ringlog_engine::format::unpack::Unpacker;
@@ -158,6 +158,13 @@ pub fn listed(world: &World, log: usize) -> Vec<Range<i64>> {
     rows.iter().map(|row| row.first..row.next).collect()
 }
 
+/// The ledger's number of a batch outside transactions.
+pub fn number_of(batch: &BatchRef<'_>) -> Option<usize> {
+    let mut unpacker = Unpacker::new(1 << 20);
+    let mut records = unpacker.open_bytes(batch.bytes, &batch.header).ok()?;
+    Some(origin(records.next()?.ok()?.record.value?).0)
+}
+
 /// The intact batches before the recovery point: behind it, recovery cannot tell damage from a torn
 /// tail.
 fn victims(scene: &Scene, log: usize) -> Option<Vec<Victim>> {
@@ -176,9 +183,7 @@ fn victims(scene: &Scene, log: usize) -> Option<Vec<Victim>> {
             {
                 break;
             }
-            let mut unpacker = Unpacker::new(1 << 20);
-            let mut records = unpacker.open_bytes(batch.bytes, &batch.header).ok()?;
-            let (number, _) = origin(records.next()?.ok()?.record.value?);
+            let number = number_of(&batch)?;
             next = Some(offsets.end);
             let bytes = batch.pos..batch.pos + batch.bytes.len();
             victims.push(Victim { path: path.clone(), bytes, number, offsets });

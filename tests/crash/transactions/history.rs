@@ -98,6 +98,10 @@ impl History {
         self.acked[partition].last_key_value().map_or(0, |(offset, _)| offset + 1)
     }
 
+    pub fn is_acked(&self, partition: usize, offset: i64) -> bool {
+        self.acked[partition].contains_key(&offset)
+    }
+
     /// The first acked offset of the transactions that have not been seen to end.
     pub fn first_open(&self, partition: usize) -> Option<i64> {
         let is_open = |record: &Record| self.outcome(record.transaction) == Outcome::Open;
