@@ -72,6 +72,8 @@ pub struct Setup {
     pub downloads: Option<DownloadLink>,
     /// A stop may replace flushes by a `syncfs`.
     pub shares_stop_flushes: bool,
+    /// The directory that the drive is known to hold.
+    pub probed_dir: &'static str,
 }
 
 impl Default for Setup {
@@ -94,6 +96,7 @@ impl Default for Setup {
             security: None,
             downloads: None,
             shares_stop_flushes: false,
+            probed_dir: DATA_DIR,
         }
     }
 }
@@ -162,7 +165,8 @@ impl SimShard {
         builder.setup.listeners.security = setup.security.clone();
         let budget = DriveBudget::new(QUANTUM_BYTES);
         let syncfs_by = Some(partition_dir(0).join(ringlog_engine::log::METADATA_NAME));
-        let drive = DriveSetup { syncfs_by, ..DriveSetup::new(Vec::new(), Arc::clone(&budget)) };
+        let dirs = vec![setup.probed_dir.into()];
+        let drive = DriveSetup { syncfs_by, ..DriveSetup::new(dirs, Arc::clone(&budget)) };
         let meter = Arc::clone(&drive.meter);
         builder.setup.drives = vec![drive];
         if setup.shares_stop_flushes {

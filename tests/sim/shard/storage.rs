@@ -284,6 +284,19 @@ fn many_logs_are_flushed_at_once_and_only_the_one_that_failed_refuses() {
 }
 
 #[test]
+fn a_syncfs_acks_no_write_to_a_directory_whose_drive_is_unknown() {
+    let setup = Setup { partitions: 150, probed_dir: "/other", ..Setup::default() }.flush("group");
+    let mut server = SimShard::create(SEED, &setup);
+    server.world.faults(|faults| faults.order = Order::Fifo);
+    server.turns(100);
+    let (mut wire, one) = (server.connect(), batch(&[b"kept"]));
+    for _ in 0..20 {
+        assert!(produce_to_all(&mut server, &mut wire, &one).is_empty());
+    }
+    assert_eq!(server.counters().flushes_together, 0);
+}
+
+#[test]
 fn a_syncfs_acks_no_write_that_has_completed_after_its_start() {
     const LOGS: usize = 200;
     let setup = Setup { partitions: LOGS as u32, in_flight_max: LOGS, ..Setup::default() };

@@ -208,9 +208,13 @@ impl Disk {
         self.drives.iter_mut().for_each(|drive| drive.flushes.lower_syncfs_min(flushes));
     }
 
-    /// The number of the drive that holds a partition's directory.
-    pub fn find(&self, dir: &Path) -> usize {
-        self.drives.iter().position(|drive| drive.setup.holds(dir)).unwrap_or(0)
+    /// Returns the number of the drive that holds a partition's directory. An unknown one counts as
+    /// on the first drive, whose syncfs(2) may not reach it.
+    pub fn assign(&mut self, dir: &Path) -> usize {
+        self.drives.iter().position(|drive| drive.setup.holds(dir)).unwrap_or_else(|| {
+            self.drives[0].flushes.forbid_syncfs();
+            0
+        })
     }
 
     /// Returns true while small appends are active on a drive, so that its budget applies.

@@ -81,9 +81,9 @@ impl Partitions {
                 let retain_at = first_retention_pass(handle, now, cx.config.retention_interval);
                 let dir = self.free_space.watch(cx.events.io(), &spec.dir);
                 log.set_space_low(self.free_space.is_low(dir));
-                let link = self.journals.link(cx, &spec, dir);
+                let drive = cx.disk.assign(&spec.dir);
+                let link = self.journals.link(cx, &spec, dir, drive);
                 let reopen = Reopen::new(now, usable);
-                let drive = cx.disk.find(&spec.dir);
                 let is_volatile =
                     cx.config.volatile_dirs.iter().any(|it| spec.dir.parent() == Some(it));
                 let mut partition =

@@ -110,12 +110,12 @@ impl Journals {
         cx: &Context<'_, I>,
         spec: &PartitionSpec,
         dir: usize,
+        drive: usize,
     ) -> Option<JournalLink> {
         let (config, data_dir) = (self.config?, spec.dir.parent()?);
         let known = self.journals.iter().position(|one| one.files.data_dir() == data_dir);
         let index = known.unwrap_or(self.journals.len());
         if known.is_none() {
-            let drive = cx.disk.find(&spec.dir);
             let is_listed = self.flushed_commit_dirs.iter().any(|dir| dir == data_dir);
             self.journals.push(Journal {
                 index,
