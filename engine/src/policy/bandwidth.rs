@@ -61,14 +61,30 @@ pub struct Transfers {
 }
 
 impl Transfers {
+    pub(crate) const COUNTS: usize = 6;
+
+    #[inline]
+    pub(crate) fn counts(self) -> [u64; Transfers::COUNTS] {
+        let Self { journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes, commits } =
+            self;
+        [journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes, commits]
+    }
+
+    #[inline]
+    pub(crate) fn from_counts(counts: [u64; Transfers::COUNTS]) -> Transfers {
+        let [journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes, commits] = counts;
+        Transfers { journal_bytes, in_place_bytes, segment_bytes, zero_bytes, flushes, commits }
+    }
+
+    #[inline]
+    fn combined(&self, other: &Transfers, combine: impl Fn(u64, u64) -> u64) -> Transfers {
+        let (own, other) = (self.counts(), other.counts());
+        Transfers::from_counts(std::array::from_fn(|at| combine(own[at], other[at])))
+    }
+
     #[inline]
     pub(crate) fn add(&mut self, other: &Transfers) {
-        self.journal_bytes += other.journal_bytes;
-        self.in_place_bytes += other.in_place_bytes;
-        self.segment_bytes += other.segment_bytes;
-        self.zero_bytes += other.zero_bytes;
-        self.flushes += other.flushes;
-        self.commits += other.commits;
+        *self = self.combined(other, |own, other| own + other);
     }
 
     pub(crate) fn drive_bytes(&self) -> u64 {
@@ -99,20 +115,17 @@ impl DriveWindow {
     /// A sum in which the older windows fade, by a quarter with each new one.
     fn followed_by(&self, next: &DriveWindow) -> DriveWindow {
         let sum = |old: u64, new: u64| old - old / 4 + new;
-        let (old, new) = (&self.transfers, &next.transfers);
         DriveWindow {
             length: Micros(sum(self.length.0, next.length.0)),
             behind: Micros(sum(self.behind.0, next.behind.0)),
             spare_bytes: sum(self.spare_bytes, next.spare_bytes),
-            transfers: Transfers {
-                journal_bytes: sum(old.journal_bytes, new.journal_bytes),
-                in_place_bytes: sum(old.in_place_bytes, new.in_place_bytes),
-                segment_bytes: sum(old.segment_bytes, new.segment_bytes),
-                zero_bytes: sum(old.zero_bytes, new.zero_bytes),
-                flushes: sum(old.flushes, new.flushes),
-                commits: sum(old.commits, new.commits),
-            },
+            transfers: self.transfers.combined(&next.transfers, sum),
         }
+    }
+
+    /// A pause of the producers is no loss, so only the time in which appends waited can show one.
+    fn busy_time(&self) -> Micros {
+        self.behind.min(self.length)
     }
 
     fn is_behind_for(&self, percent: u64) -> bool {
@@ -190,7 +203,7 @@ impl BandwidthRule {
             self.recent = None;
         } else if matches!(self.limit, Limit::Trial)
             && window.is_telling()
-            && self.is_below(LOSS_PERCENT, &window)
+            && !self.reaches(LOSS_PERCENT, &window, window.busy_time())
         {
             self.back_off(BACKOFF_AFTER_LOSS, now);
         } else if let Some(recent) = &mut self.recent {
@@ -203,19 +216,16 @@ impl BandwidthRule {
         !matches!(self.limit, Limit::Latency)
     }
 
-    /// A pause of the producers is no loss, so this counts only the time in which appends waited.
-    fn is_below(&self, percent: u64, window: &DriveWindow) -> bool {
-        per_second(window.transfers.segment_bytes, window.behind.min(window.length))
-            < self.journal_rate / 100 * percent
+    /// Compares the throughput in place with the journal's. The segments' bytes include those that
+    /// the journal has left to write.
+    fn reaches(&self, percent: u64, window: &DriveWindow, time: Micros) -> bool {
+        per_second(window.transfers.segment_bytes, time) >= self.journal_rate / 100 * percent
     }
 
     fn change_if_due(&mut self, recent: &DriveWindow, now: Micros) {
-        // The segments' bytes include those that the journal has left to write.
         let Transfers { segment_bytes, flushes, .. } = recent.transfers;
-        let reaches = |percent: u64| {
-            per_second(segment_bytes, recent.length) >= self.journal_rate / 100 * percent
-                && segment_bytes >= flushes * FLUSH_BYTES_MIN
-        };
+        let has_large_flushes = segment_bytes >= flushes * FLUSH_BYTES_MIN;
+        let wins = |percent| has_large_flushes && self.reaches(percent, recent, recent.length);
         match self.limit {
             _ if recent.length < JUDGED_LENGTH_MIN => {}
             Limit::Latency if now < self.change_at || !recent.is_worth_a_trial() => {}
@@ -223,12 +233,12 @@ impl BandwidthRule {
                 self.journal_rate = self.journal_rate.max(recent.sustained_rate());
                 (self.limit, self.recent) = (Limit::Trial, None);
             }
-            Limit::Trial if reaches(GAIN_PERCENT) => {
+            Limit::Trial if wins(GAIN_PERCENT) => {
                 (self.limit, self.change_at) = (Limit::Bandwidth, now.plus(TERM));
             }
             Limit::Bandwidth if now >= self.change_at => *self = BandwidthRule::default(),
-            Limit::Bandwidth if reaches(KEPT_PERCENT) => {}
-            Limit::Trial if self.is_below(KEPT_PERCENT, recent) => {
+            Limit::Bandwidth if wins(KEPT_PERCENT) => {}
+            Limit::Trial if !self.reaches(KEPT_PERCENT, recent, recent.busy_time()) => {
                 self.back_off(BACKOFF_AFTER_LOSS, now)
             }
             Limit::Trial | Limit::Bandwidth => self.back_off(BACKOFF[0], now),

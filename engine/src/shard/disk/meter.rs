@@ -11,13 +11,7 @@ use crate::types::Micros;
 pub struct DriveMeter {
     is_bandwidth_limited: AtomicBool,
     window_began_us: AtomicU64,
-    /// The fields of the window's [`Transfers`].
-    journal_bytes: AtomicU64,
-    in_place_bytes: AtomicU64,
-    segment_bytes: AtomicU64,
-    zero_bytes: AtomicU64,
-    flushes: AtomicU64,
-    commits: AtomicU64,
+    transfers: [AtomicU64; Transfers::COUNTS],
     /// No shard waits for this lock: one that finds it taken leaves the window to its holder.
     judge: Mutex<Judge>,
 }
@@ -44,22 +38,7 @@ impl DriveMeter {
     }
 
     pub(super) fn add(&self, transfers: &Transfers) {
-        let Transfers {
-            journal_bytes,
-            in_place_bytes,
-            segment_bytes,
-            zero_bytes,
-            flushes,
-            commits,
-        } = *transfers;
-        for (sum, part) in [
-            (&self.journal_bytes, journal_bytes),
-            (&self.in_place_bytes, in_place_bytes),
-            (&self.segment_bytes, segment_bytes),
-            (&self.zero_bytes, zero_bytes),
-            (&self.flushes, flushes),
-            (&self.commits, commits),
-        ] {
+        for (sum, part) in self.transfers.iter().zip(transfers.counts()) {
             if part > 0 {
                 sum.fetch_add(part, Relaxed);
             }
@@ -71,14 +50,8 @@ impl DriveMeter {
         let length = now.since(Micros(self.window_began_us.load(Relaxed)));
         let Some(Ok(mut judge)) = (length >= WINDOW).then(|| self.judge.try_lock()) else { return };
         self.window_began_us.store(now.0, Relaxed);
-        let transfers = Transfers {
-            journal_bytes: self.journal_bytes.swap(0, Relaxed),
-            in_place_bytes: self.in_place_bytes.swap(0, Relaxed),
-            segment_bytes: self.segment_bytes.swap(0, Relaxed),
-            zero_bytes: self.zero_bytes.swap(0, Relaxed),
-            flushes: self.flushes.swap(0, Relaxed),
-            commits: self.commits.swap(0, Relaxed),
-        };
+        let transfers =
+            Transfers::from_counts(self.transfers.each_ref().map(|it| it.swap(0, Relaxed)));
         let (behind_sum, spare_bytes) = (budget.lag().behind_sum(), budget.take_spare_bytes());
         let behind = behind_sum.since(std::mem::replace(&mut judge.behind_sum, behind_sum));
         let window = DriveWindow { length, behind, spare_bytes, transfers };
