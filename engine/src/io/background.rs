@@ -46,7 +46,7 @@ impl Work {
 
     /// The bytes that this work gets for each one that is added to its backlog. They exceed what it
     /// needs for that byte, or the disk would fill: the cleaner reads it twice, an upload once.
-    fn bytes_per_backlog_byte(self) -> u64 {
+    pub(super) fn bytes_per_backlog_byte(self) -> u64 {
         match self {
             Work::Fetch => 0,
             Work::Compaction => 3,
@@ -64,8 +64,6 @@ pub struct PassProgress {
 
 #[derive(Debug, Default)]
 struct Account {
-    /// The part of `earned_bytes` that is for the backlog.
-    backlog_bytes: AtomicU64,
     earned_bytes: AtomicU64,
     reserved_bytes: AtomicU64,
 }
@@ -91,20 +89,13 @@ impl Shares {
 
     pub fn count_backlog(&self, work: Work, bytes: u64) {
         let earned = bytes * work.bytes_per_backlog_byte();
-        let Account { earned_bytes, backlog_bytes, .. } = &self.0[work as usize];
-        earned_bytes.fetch_add(earned, Relaxed);
-        backlog_bytes.fetch_add(earned, Relaxed);
-    }
-
-    /// The bytes that `work` has been given for its backlog, since the start.
-    pub fn backlog_bytes(&self, work: Work) -> u64 {
-        self.0[work as usize].backlog_bytes.load(Relaxed)
+        self.0[work as usize].earned_bytes.fetch_add(earned, Relaxed);
     }
 
     /// The appends pay for a whole commit at once, so an account keeps what `commit_bytes` earn.
     /// Larger savings would come back as a burst.
     pub fn reserve(&self, work: Work, bytes: u64, commit_bytes: u64, now: Micros) -> Reservation {
-        let Account { earned_bytes, reserved_bytes, .. } = &self.0[work as usize];
+        let Account { earned_bytes, reserved_bytes } = &self.0[work as usize];
         let kept = commit_bytes / APPENDED_PER_BYTE + commit_bytes * work.bytes_per_backlog_byte();
         reserved_bytes.fetch_max(earned_bytes.load(Relaxed).saturating_sub(kept), Relaxed);
         let end = reserved_bytes.fetch_add(bytes, Relaxed) + bytes;
@@ -118,7 +109,7 @@ impl Shares {
 
     /// Ends a reservation. The bytes that were not earned yet are no debt.
     pub fn settle(&self, reservation: &Reservation) {
-        let Account { earned_bytes, reserved_bytes, .. } = &self.0[reservation.work as usize];
+        let Account { earned_bytes, reserved_bytes } = &self.0[reservation.work as usize];
         let unpaid = reservation.end.saturating_sub(earned_bytes.load(Relaxed));
         reserved_bytes.fetch_sub(unpaid.min(reservation.bytes), Relaxed);
     }

@@ -59,6 +59,8 @@ pub struct DriveBudget {
     /// The bytes that the logs and journals have given the drive.
     appended_bytes: AtomicU64,
     spare_bytes: AtomicU64,
+    /// The bytes that were appended to compacted topics.
+    compactable_bytes: AtomicU64,
     starved_until_us: AtomicU64,
 }
 
@@ -129,6 +131,7 @@ impl DriveBudget {
             shares: Shares::default(),
             appended_bytes: 0.into(),
             spare_bytes: 0.into(),
+            compactable_bytes: 0.into(),
             starved_until_us: 0.into(),
         })
     }
@@ -155,16 +158,20 @@ impl DriveBudget {
     /// Counts appended bytes that `work` will have to process.
     pub fn count_backlog(&self, work: Work, bytes: u64) {
         self.shares.count_backlog(work, bytes);
+        if work == Work::Compaction {
+            self.compactable_bytes.fetch_add(bytes, Relaxed);
+        }
     }
 
     pub fn begin_pass(&self) -> PassProgress {
-        PassProgress { backlog_before: self.shares.backlog_bytes(Work::Compaction), moved_bytes: 0 }
+        PassProgress { backlog_before: self.compactable_bytes.load(Relaxed), moved_bytes: 0 }
     }
 
     /// Takes the time of one of the cleaner's flushes. It needs six for each segment, one after the
     /// other, so behind a long queue it cannot use its share.
     pub fn note_pass_flush(&self, pass: &PassProgress, latency: Micros, now: Micros) {
-        let due_bytes = self.shares.backlog_bytes(Work::Compaction) - pass.backlog_before;
+        let new_bytes = self.compactable_bytes.load(Relaxed) - pass.backlog_before;
+        let due_bytes = new_bytes * Work::Compaction.bytes_per_backlog_byte();
         let is_slow = latency.0 > SLOW_FLUSH_FACTOR * self.lag.late_after().0;
         let is_starved = (is_slow || self.is_cleaner_starved(now))
             && due_bytes > pass.moved_bytes + PASS_LAG_BYTES_MAX;
