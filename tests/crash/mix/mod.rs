@@ -133,6 +133,7 @@ const SITUATIONS: &[&str] = &[
     "starts beside a mishap",
     "resumed steps",
     "starts with flags left out",
+    "starved cleaners",
     "retired directories",
     "waits for a drive",
     "paced write-backs",

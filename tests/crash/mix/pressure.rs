@@ -112,6 +112,10 @@ pub fn switch_routes(it: &mut Simulation, server: &mut Server) {
                 let pass = budget.begin_pass();
                 budget.count_backlog(Work::Compaction, 2 << 20);
                 budget.note_pass_flush(&pass, Micros::NEVER, scene.network.world.now());
+                scene.count_if(
+                    budget.is_cleaner_starved(scene.network.world.now()),
+                    "starved cleaners",
+                );
             }
             scene.network.sleep(Micros(prng.below(us_max))).await;
         }

@@ -47,10 +47,15 @@ impl AppendMeter {
     }
 
     #[inline]
+    fn overflows(&self, bytes: usize, burst: Micros, now: Micros) -> bool {
+        self.empty_at_with(bytes, now).0 - now.0 > burst.0
+    }
+
+    #[inline]
     fn is_bulk(&self, bytes: usize, burst: Micros, now: Micros) -> bool {
         // The bucket leaks during a wait, but an append that left the queue for that would only
         // send the next one to its end.
-        self.permit.is_some() || self.empty_at_with(bytes, now).0 - now.0 > burst.0
+        self.permit.is_some() || self.overflows(bytes, burst, now)
     }
 }
 
@@ -110,11 +115,8 @@ impl AppendAdmission {
 
     /// Returns true if an append to a compacted topic must wait for the cleaner. A small one never
     /// does.
-    pub fn awaits_cleaner(&self, meter: &mut AppendMeter, bytes: usize, now: Micros) -> bool {
-        self.budget.is_cleaner_starved(now) && {
-            meter.leave_queue();
-            meter.is_bulk(bytes, self.burst, now)
-        }
+    pub fn awaits_cleaner(&self, meter: &AppendMeter, bytes: usize, now: Micros) -> bool {
+        self.budget.is_cleaner_starved(now) && meter.overflows(bytes, self.burst, now)
     }
 
     /// Accounts for an append that was admitted and staged in this step.
@@ -147,11 +149,11 @@ impl AppendAdmission {
         (self.last, self.has_unsettled) = (Some((end, since)), true);
     }
 
-    fn begin_timing(&mut self, end: StagedEnd, since: Micros, now: Micros) {
-        self.time_at = now.plus(SAMPLE_EVERY);
-        if self.budget.begin_timing(since) {
-            (self.timed, self.time_at) = (Some((end, since)), Micros::NEVER);
-        }
+    /// Returns false if another shard is timing an append.
+    fn begin_timing(&mut self, end: StagedEnd, since: Micros, now: Micros) -> bool {
+        self.timed = self.budget.begin_timing(since).then_some((end, since));
+        self.time_at = if self.timed.is_some() { Micros::NEVER } else { now.plus(SAMPLE_EVERY) };
+        self.timed.is_some()
     }
 
     /// Returns true if an append may be staged that leaves `dirty_bytes` to write back.
@@ -225,11 +227,10 @@ impl AppendAdmission {
         if now >= self.time_at
             && let Some((end, since)) = self.last.filter(|(_, at)| now.since(*at) >= SILENCE_MAX)
         {
-            if is_waiting(&end) {
-                self.begin_timing(end, since, now);
-                self.budget.lag().note_disturbance();
-            } else {
+            if !is_waiting(&end) {
                 self.last = None;
+            } else if self.begin_timing(end, since, now) {
+                self.budget.lag().note_disturbance();
             }
         }
         if let Some((end, since)) = self.sampled {

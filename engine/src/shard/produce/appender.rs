@@ -41,6 +41,7 @@ impl Appender<'_> {
         let config = partition.log().config();
         let is_admitted =
             if config.compacted && cx.disk.appends(drive).awaits_cleaner(meter, bytes, now) {
+                meter.leave_queue();
                 false
             } else if config.flush.flushes_at_once() {
                 cx.disk.appends(drive).admit(meter, partition.handle(), bytes, now)
