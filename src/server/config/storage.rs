@@ -8,7 +8,6 @@ use crate::io::engine::EngineKind;
 use crate::io::host::kernel::{self, Version};
 use crate::io::probe::DirFacts;
 use crate::io::probe::flush::FlushCosts;
-use crate::io::send_path::SendPath;
 use crate::log::LogConfig;
 use crate::policy::flush::{FlushMethod, FlushPolicy};
 use crate::policy::prealloc::Prealloc;
@@ -51,9 +50,6 @@ impl Storage {
         measured: Option<FlushCosts>,
     ) -> Storage {
         let direct = direct_io::is_direct(config.io, dirs);
-        if direct {
-            config.fetch_path.warn_if_it_needs_page_cache();
-        }
         let uses_journal = flush_method::uses_journal(config.flush_method, dirs);
         let commits = dirs.first().filter(|_| uses_journal);
         let shares_syncs = flush_method::may_syncfs(config.flush_method, dirs, kernel);
@@ -82,17 +78,11 @@ impl Storage {
         cold_reads: ColdReads,
     ) -> Storage {
         let lacks_ring = engine == EngineKind::Syscall;
-        let fetch_path = config.fetch_path.forced();
-        let used = config.fetch_path.forced_on(engine);
-        if let Some((asked, used)) = fetch_path.zip(used).filter(|(asked, used)| asked != used) {
-            let (asked, used) = (asked.name(), used.name());
-            tracing::warn!("--fetch-path {asked} needs the engine uring; using {used}");
-        }
+        let is_path_replaced = config.fetch_path.warn_if_replaced(engine, self.direct);
         let is_ring = config.write_path == WritePathFlag::Ring;
         if lacks_ring && is_ring {
             tracing::warn!("--write-path ring needs the engine uring; using pwritev2");
         }
-        let lacks_cache = self.direct && fetch_path.is_some_and(SendPath::uses_page_cache);
         let is_cached = cold_reads == ColdReads::Cached;
         let uses_method = config.flush_method.is_met_by(self.usual_route());
         if !uses_method {
@@ -107,7 +97,7 @@ impl Storage {
             ("--io", config.io == IoFlag::Direct && !self.direct),
             ("--prealloc", !config.prealloc.is_met_by(self.prealloc)),
             ("--write-path", lacks_ring && is_ring),
-            ("--fetch-path", lacks_cache || used != fetch_path),
+            ("--fetch-path", is_path_replaced),
             ("--cold-reads", config.cold_reads == ColdReadsFlag::Dontcache && is_cached),
             ("--flush-method", !uses_method),
         ];

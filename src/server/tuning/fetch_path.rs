@@ -48,10 +48,16 @@ impl FetchPathFlag {
         })
     }
 
-    /// Tells the user of direct I/O that the forced path is not used.
-    pub(crate) fn warn_if_it_needs_page_cache(self) {
-        if let Some(path) = self.forced().filter(|path| path.uses_page_cache()) {
-            tracing::warn!("--fetch-path {} needs --io buffered; using send", path.name());
-        }
+    /// Returns true, and tells the user, if another path is used than the forced one.
+    pub(crate) fn warn_if_replaced(self, engine: EngineKind, is_direct: bool) -> bool {
+        let (needed, asked, used) = match self.forced().zip(self.forced_on(engine)) {
+            Some((asked, _)) if is_direct && asked.uses_page_cache() => {
+                ("--io buffered", asked, SendPath::Send)
+            }
+            Some((asked, used)) if asked != used => ("the engine uring", asked, used),
+            _ => return false,
+        };
+        tracing::warn!("--fetch-path {} needs {needed}; using {}", asked.name(), used.name());
+        true
     }
 }
