@@ -19,7 +19,7 @@ pub(crate) const WINDOW: Micros = Micros(250_000);
 const BUSY_PERCENT: u64 = 50;
 const SATURATED_PERCENT: u64 = 90;
 /// Background work makes appends late too. They had time to spare if it got one part in this many.
-const SPARE_PART: u64 = 4;
+const SPARE_PART: u64 = 16;
 /// An `fdatasync` takes a drive about as long as this many bytes.
 const FLUSH_COST_BYTES: u64 = 32 << 10;
 /// Smaller commits wait for their flush, and not for their bytes, however late they seem.
@@ -158,6 +158,15 @@ impl DriveWindow {
         let bytes = u128::from(it.drive_bytes()) * u128::from(it.record_bytes()) / needed;
         per_second(bytes as u64, self.length)
     }
+
+    /// The least rate that the journal would keep up, by this one window. Its first commit may have
+    /// begun earlier, and flushes in place end in bursts, so neither counts.
+    fn journal_rate(&self) -> u64 {
+        let it = &self.transfers;
+        let first_bytes = it.journal_bytes - it.journal_bytes / it.commits.max(1);
+        let second_bytes = it.segment_bytes.saturating_sub(it.in_place_bytes);
+        per_second(first_bytes + second_bytes, self.length) / 2
+    }
 }
 
 fn per_second(bytes: u64, time: Micros) -> u64 {
@@ -195,7 +204,7 @@ impl BandwidthRule {
         let is_calm = matches!(self.limit, Limit::Latency) && !window.is_behind_for(BUSY_PERCENT);
         self.calm_for = if is_calm { self.calm_for.plus(window.length) } else { Micros(0) };
         if matches!(self.limit, Limit::Latency) && window.is_worth_a_trial() {
-            self.journal_rate = self.journal_rate.max(window.sustained_rate());
+            self.journal_rate = self.journal_rate.max(window.journal_rate());
         }
         if self.calm_for >= CALM_FOR {
             *self = BandwidthRule::default();
@@ -327,6 +336,14 @@ mod tests {
     }
 
     #[test]
+    fn flushes_that_end_in_one_window_do_not_flatter_the_journal() {
+        let (mut drive, mut burst) = (Drive::default(), window(false, 200, 60));
+        burst.transfers.add(&window(true, 200, 60).transfers);
+        assert!(!drive.rule.judge(burst, Micros(0)));
+        assert!(drive.run(20, |is_limited| window(is_limited, 200, 60)) >= 90);
+    }
+
+    #[test]
     fn a_trial_that_clearly_loses_costs_one_window_in_half_a_minute() {
         assert_eq!(Drive::default().run(25, |is_limited| window(is_limited, 200, 25)), 1);
     }
@@ -362,7 +379,7 @@ mod tests {
     fn appends_that_only_wait_for_background_work_keep_the_journal() {
         let beside_reader = |is_limited| DriveWindow {
             behind: WINDOW,
-            spare_bytes: DRIVE_BYTES / 3,
+            spare_bytes: DRIVE_BYTES / 10,
             ..window(is_limited, 25, 90)
         };
         assert_eq!(Drive::default().run(60, beside_reader), 0);
