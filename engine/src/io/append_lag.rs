@@ -61,17 +61,22 @@ impl AppendLag {
         is_first.map(|_| self.bytes_before.store(drive_bytes, Relaxed)).is_ok()
     }
 
-    /// Ends the timing of an append that is durable, or never will be.
-    pub(super) fn end(&self, now: Micros, drive_bytes: u64) {
+    /// Ends the timing of an append that is durable, or never will be. `is_shared` says that its
+    /// commit was one for all logs of a shard.
+    pub(super) fn end(&self, now: Micros, drive_bytes: u64, is_shared: bool) {
         let is_disturbed = self.is_disturbed.swap(false, Relaxed);
         let since = self.waiting_since_us.load(Relaxed);
         let (latency, unloaded) = (now.0.saturating_sub(since), self.unloaded_us.load(Relaxed));
+        let bytes = drive_bytes.saturating_sub(self.bytes_before.load(Relaxed));
         if latency > self.late_after().0 {
-            let until = now.0 + (latency / TURNAROUND_PART).min(TURNAROUND_MAX.0);
+            // A producer has few batches of one log in flight. It cannot make up for a wait by a
+            // larger commit, and needs the time for further ones.
+            let needs_time = !is_shared && bytes >= UNLOADED_BYTES_MAX;
+            let turnaround = if needs_time { latency } else { latency / TURNAROUND_PART };
+            let until = now.0 + turnaround.min(TURNAROUND_MAX.0);
             let counted_until = self.behind_until_us.fetch_max(until, Relaxed).max(since);
             self.behind_sum_us.fetch_add(until.saturating_sub(counted_until), Relaxed);
         }
-        let bytes = drive_bytes.saturating_sub(self.bytes_before.load(Relaxed));
         self.commit_bytes.store(bytes, Relaxed);
         if latency < unloaded {
             self.unloaded_us.store(unloaded - (unloaded - latency) / 4, Relaxed);
@@ -109,5 +114,22 @@ impl AppendLag {
     /// The time for which the appends have been behind, since the start.
     pub fn behind_sum(&self) -> Micros {
         Micros(self.behind_sum_us.load(Relaxed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bulk_producer_of_one_log_gets_as_much_time_as_it_has_waited() {
+        let is_behind_after = |bytes: u64, is_shared: bool| {
+            let lag = AppendLag::default();
+            assert!(lag.begin(Micros(0), 0));
+            lag.end(Micros::from_ms(10), bytes, is_shared);
+            lag.is_behind(Micros::from_ms(19))
+        };
+        assert!(is_behind_after(80 << 10, false));
+        assert!(!is_behind_after(80 << 10, true) && !is_behind_after(1 << 10, false));
     }
 }

@@ -227,8 +227,8 @@ impl DriveBudget {
         self.lag.begin(since, self.appended_bytes.load(Relaxed))
     }
 
-    pub fn end_timing(&self, now: Micros) {
-        self.lag.end(now, self.appended_bytes.load(Relaxed));
+    pub fn end_timing(&self, now: Micros, is_shared: bool) {
+        self.lag.end(now, self.appended_bytes.load(Relaxed), is_shared);
     }
 
     /// Returns true while bulk transfers need permits.

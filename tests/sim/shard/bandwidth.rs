@@ -62,7 +62,7 @@ fn share_beside_a_flood(work: Work, backlog_part: u64) -> u64 {
             (turn, transfers) = (BackgroundTurn::default(), transfers + 1);
             assert!(transfers < 100_000, "it does not give way");
         }
-        budget.end_timing(began.plus(Micros::from_ms(100)));
+        budget.end_timing(began.plus(Micros::from_ms(100)), true);
     }
     transfers * QUANTUM_BYTES / (4 << 20)
 }

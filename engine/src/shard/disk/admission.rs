@@ -217,8 +217,9 @@ impl AppendAdmission {
                     && log.durable_end() < end.offset.min(log.staged_end())
             })
         };
-        if let Some((_, since)) = self.timed.take_if(|(end, _)| !is_waiting(end)) {
-            self.budget.end_timing(now);
+        if let Some((end, since)) = self.timed.take_if(|(end, _)| !is_waiting(end)) {
+            let is_shared = log_of(end.handle).is_some_and(|log| log.route().awaits_commit());
+            self.budget.end_timing(now, is_shared);
             self.meter.end_window_if_due(&self.budget, now);
             // Slow appends are timed without a gap, so that their times add up.
             self.time_at =
