@@ -330,7 +330,9 @@ async fn delete_records(scene: Rc<Scene>, mut prng: Prng) {
     let (name, partition_index) = LOGS[log];
     let of_transactions = (log < 2).then(|| scene.network.history.borrow().acked_end(log));
     let end = scene.ledger().durable_end(log).max(of_transactions.unwrap_or(0));
-    let offset = prng.below(1 + end as u64) as i64;
+    // An offset at random would seldom lie in an open transaction.
+    let first_open = of_transactions.and_then(|_| scene.network.history.borrow().first_open(log));
+    let offset = first_open.map_or(prng.below(1 + end as u64) as i64, |first| first + 1);
     info!("{name}-{partition_index} is deleted up to {offset}");
     scene.ledger().deletion_sent(log, offset);
     if delete_before(&scene, log, offset).await.is_ok() {
