@@ -7,11 +7,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::support::engines::{engines, flag_of};
-use crate::support::log_capture::warnings;
 use crate::support::needs;
 use crate::support::one_shard::{client, flags_for};
 use crate::support::records::send_all;
-use crate::support::simulated::on_ext4;
 use crate::support::wait::wait_until;
 use clap::ValueEnum;
 use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags, IoFlag};
@@ -242,16 +240,6 @@ fn direct_io_gives_the_files_bytes_from_its_cache_and_from_the_disk() {
             read_slowly(raw_fetch(&server, handle), files, &what);
             server.stop().unwrap();
         }
-    }
-}
-
-#[test]
-fn a_send_path_that_direct_io_cannot_use_gets_a_warning() {
-    for (io, count) in [(IoFlag::Direct, 1), (IoFlag::Buffered, 0)] {
-        let fetch_path = Some(FetchPathFlag::Splice);
-        let (_, lines) =
-            warnings(|| on_ext4(Flags { io: Some(io), fetch_path, ..Flags::default() }));
-        assert_eq!(lines.iter().filter(|line| line.contains("--fetch-path splice")).count(), count);
     }
 }
 

@@ -111,6 +111,23 @@ fn a_start_without_space_keeps_direct_io() {
     assert_eq!(is_direct(&server), with_space, "{}", server.log_text());
 }
 
+#[test]
+fn a_replaced_send_path_gets_one_warning_that_names_the_path_in_use() {
+    for (io, path) in [("direct", "splice"), ("buffered", "splice"), ("direct", "ring-splice")] {
+        let dir = tempfile::tempdir().unwrap();
+        let args = ["--engine", "syscall", "--io", io, "--fetch-path", path, "--autotune", "off"];
+        let server = Server::start(&dir.path().join("data"), 1, &args, |_| ());
+        let used = match (greeting(&server).contains("direct I/O"), path) {
+            (true, _) => Some("using send"),
+            (false, "ring-splice") => Some("using splice"),
+            (false, _) => None,
+        };
+        let lines = server.lines(&format!("--fetch-path {path} needs"));
+        let said = lines.iter().map(|line| line.rsplit("; ").next().unwrap());
+        assert_eq!(Vec::from_iter(said), used.as_slice(), "{args:?}");
+    }
+}
+
 /// No kernel has RWF_DONTCACHE for a tmpfs.
 #[test]
 fn a_cold_read_mode_that_is_not_in_effect_is_said() {
