@@ -34,7 +34,7 @@ pub fn switch(it: &mut Simulation, server: &mut Server) {
         // A janitor runs alone, so no deletion overlaps the switch.
         it.spawn_alone(Role::Janitor, |scene, _| switch_plain(scene));
     } else if it.bucket.is_some() && !it.scene.has_remote_acks {
-        let ((topic, index), stays_on) = (it.pick(&LOGS[..=KEPT]), it.prng.coin());
+        let ((topic, index), stays_on) = (it.pick(&LOGS[..=KEPT]), it.prng.below(4) == 0);
         let is_open =
             server.on_log(topic, index as usize, |log| log.last_stable() < log.high_watermark());
         it.spawn(Role::Admin, async move |scene: Rc<Scene>, _| {
