@@ -10,13 +10,10 @@ use ringlog::cli::usage;
 
 use crate::ceiling::tokio::TokioServerArgs;
 use crate::commands::ceiling::CeilingArgs;
-use crate::commands::checksum::ChecksumArgs;
 use crate::commands::compare::CompareArgs;
 use crate::commands::flush::FlushArgs;
 use crate::commands::hotcold::HotColdArgs;
-use crate::commands::lookup::LookupArgs;
 use crate::commands::quick::QuickArgs;
-use crate::commands::ratios::RatiosArgs;
 use crate::commands::receive::ReceiveArgs;
 use crate::commands::report::ReportArgs;
 use crate::commands::run::{LoadArgs, RunArgs};
@@ -74,14 +71,6 @@ pub enum Command {
                             (.toml) compares rows of short trials. docs/workloads.md explains \
                             both.")]
     Run(Box<RunArgs>),
-    /// Compare ringlog with minimal programs that do the same work, and check its targets
-    #[command(
-        hide = true,
-        after_help = "Examples:\n  ringlog-bench ratios --list\n  ringlog-bench ratios --works \
-                            os,hot\n  ringlog-bench ratios --dir /mnt/nvme --budget 20min --out \
-                            results/ratios"
-    )]
-    Ratios(RatiosArgs),
     /// Append records at a given rate (open loop), or as many as the server takes (closed loop)
     #[command(after_help = "Examples:\n  ringlog-bench produce --rate 50000 --record 100-2000\n  \
                             ringlog-bench produce --server db1:7440 --topic-config \
@@ -117,20 +106,6 @@ pub enum Command {
     #[command(after_help = "Examples:\n  ringlog-bench report results/flush\n  ringlog-bench \
                             report old new --out both.html")]
     Report(ReportArgs),
-    /// Measure how long it takes to find an offset or a time in a large segment
-    #[command(
-        hide = true,
-        after_help = "Examples:\n  ringlog-bench lookup\n  ringlog-bench lookup --dir \
-                            /mnt/nvme --segment 256MiB --json > lookup.json"
-    )]
-    Lookup(LookupArgs),
-    /// Compare two crates that compute the CRC-32C of a batch on this CPU
-    #[command(
-        hide = true,
-        after_help = "Examples:\n  ringlog-bench checksum\n  ringlog-bench checksum \
-                            --rounds 11 --json > checksum.json"
-    )]
-    Checksum(ChecksumArgs),
     /// Compare the validation of compressed batches with the codecs' C libraries
     #[command(
         hide = true,
@@ -238,12 +213,11 @@ mod tests {
         for wrong in [
             "b quick --passes 0",
             "b quick --seconds-per-row 0",
-            "b lookup --segment 2GiB",
-            "b ratios --rounds 0",
+            "b produce --rounds 0",
             "b fetch --log 1KiB",
         ] {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
-        assert!(parse("b lookup --segment 1GiB --record 100").is_ok());
+        assert!(parse("b fetch --log 1GiB").is_ok());
     }
 }

@@ -33,7 +33,7 @@ use ringlog_measure::{ceiling, drivers, load, machine, metrics, micro, server, s
 
 use cli::{BenchCli, Command, command_line};
 use commands::run::{self, run_single};
-use commands::{compare, flush, hotcold, quick, ratios, selfcheck};
+use commands::{compare, flush, hotcold, quick, selfcheck};
 use harness::workload::Workload;
 
 /// Runs the command line. The exit code is 0 for success, 1 for a failure, 2 for a wrong command
@@ -55,7 +55,6 @@ pub fn main() -> ExitCode {
         Command::Hotcold(flags) => hotcold::main(&flags.set, &flags.reads),
         Command::Compare(flags) => compare::main(&flags),
         Command::Run(flags) => run::main(&flags),
-        Command::Ratios(flags) => ratios::main(&flags),
         Command::Produce(flags) => run_single("produce", &flags, Workload::Produce),
         Command::Fetch(flags) => run_single("fetch", &flags, Workload::Fetch),
         Command::Endtoend(flags) => run_single("endtoend", &flags, Workload::Endtoend),
@@ -64,9 +63,7 @@ pub fn main() -> ExitCode {
         Command::Ceiling(flags) => commands::ceiling::main(&flags),
         Command::Selfcheck(flags) => selfcheck::main(&flags),
         Command::Report(flags) => commands::report::main(&flags),
-        Command::Lookup(flags) => commands::lookup::main(&flags),
         Command::Validation(flags) => commands::validation::main(&flags),
-        Command::Checksum(flags) => commands::checksum::main(&flags),
         Command::Receive(flags) => commands::receive::main(&flags),
         Command::Man => page(),
         Command::Serve(flags) => commands::serve::main(*flags),

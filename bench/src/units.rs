@@ -7,16 +7,6 @@ const LOG_BYTES_MIN: u64 = 64 << 10;
 /// The minimum of `--budget`. Less is hardly enough to measure every case once.
 const BUDGET_MIN_S: f64 = 10.0;
 
-/// Parses the size of a segment. Positions in a segment are of type i32, which limits its size.
-pub fn parse_segment(text: &str) -> Result<u64, String> {
-    let bytes = parse_bytes(text)?;
-    if (1 << 20..=i32::MAX as u64).contains(&bytes) {
-        Ok(bytes)
-    } else {
-        Err(format!("'{text}' is not between 1MiB and 2147483647 bytes"))
-    }
-}
-
 pub fn parse_rate(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(rate) if (1.0..=1e8).contains(&rate) => Ok(rate),

@@ -3,16 +3,13 @@
 
 mod bucket;
 pub mod ceiling;
-pub mod checksum;
 pub mod compare;
 mod conditions;
 mod fio;
 pub mod flags;
 pub mod flush;
 pub mod hotcold;
-pub mod lookup;
 pub mod quick;
-pub mod ratios;
 pub mod receive;
 pub mod report;
 pub mod run;

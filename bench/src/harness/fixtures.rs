@@ -1,7 +1,6 @@
 //! Sets up the driver or the ceiling loop of a workload, and runs its trials. A [`Fixture`] keeps
 //! its server, topic and connections between trials.
 
-use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -36,13 +35,11 @@ use crate::load::records::RecordSpec;
 use crate::load::threads::{ThreadShare, in_parallel};
 use crate::load::transactions::TransactionPlan;
 use crate::machine::schedstat::shard_cpus;
-use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel, TrialRow};
+use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel};
 use crate::server::Servers;
 use crate::server::instance::BenchTopic;
 use crate::server::target::{Loss, ServerSpec};
 
-/// A write amplification above this shows that the server uses zero-fill preallocation.
-const ZERO_FILL_AMPLIFICATION: f64 = 1.5;
 /// The start of the names of files that only one trial needs.
 pub const DISPOSABLE: &str = "trial-";
 /// Number of partitions for `--beside partitions`.
@@ -96,8 +93,7 @@ impl From<&FetchWorkload> for BacklogSpec {
     }
 }
 
-/// The resources that cases share: servers, backlogs, topics, and the write shapes that ceiling
-/// loops replay.
+/// The resources that cases share: servers, backlogs and topics.
 pub(super) struct FixturePool {
     servers: Servers,
     logs: Vec<(ServerSpec, BacklogSpec, Rc<Backlog>)>,
@@ -108,15 +104,13 @@ pub(super) struct FixturePool {
     crowds: Vec<(ServerSpec, u32, Rc<BenchTopic>)>,
     /// The tiered log that is only read, and the one that live records are appended to.
     tiered: [Option<Rc<TieredLog>>; 2],
-    /// The shape of each case's writes, by its name, for `--like`.
-    writes: HashMap<String, WriteShape>,
     trials: u32,
 }
 
 impl FixturePool {
     pub fn new(servers: Servers) -> Self {
-        let (logs, free, crowds, tiered, writes) = Default::default();
-        Self { servers, logs, free, crowds, tiered, writes, trials: 0 }
+        let (logs, free, crowds, tiered) = Default::default();
+        Self { servers, logs, free, crowds, tiered, trials: 0 }
     }
 
     /// IDs of the processes that are measured, so that their work doesn't count as that of other
@@ -399,33 +393,13 @@ impl FixturePool {
         }
     }
 
-    /// Records the size and queue depth of a case's writes, for `--like`.
-    pub fn record_write_shape(&mut self, name: &str, row: &TrialRow) {
-        let Some(served) = row.served.filter(|served| served.writes > 0 && row.records > 0) else {
-            return;
-        };
-        let bytes_per_record = row.bytes as f64 / row.records as f64;
-        let records = served.records_per_write().unwrap_or(1.0);
-        let write_shape = WriteShape {
-            bytes: ((bytes_per_record * records) as usize).max(1),
-            depth: (served.writes_in_flight.round() as usize).clamp(1, 64),
-            // The loop finds its blocks in the same state as the server did.
-            blocks: match row.write_amplification {
-                Some(times) if times > ZERO_FILL_AMPLIFICATION => BlockState::ZeroFilling,
-                _ => BlockState::Fallocated,
-            },
-        };
-        self.writes.insert(name.to_string(), write_shape);
-    }
-
     fn run_ceiling(
         &self,
         ctx: &TrialContext<'_>,
         ceiling: &CeilingWorkload,
     ) -> io::Result<RawMetrics> {
-        let CeilingWorkload {
-            of, records, shape, partitions, log, cold, like, depth, slower, ..
-        } = ceiling;
+        let CeilingWorkload { of, records, shape, partitions, log, cold, depth, slower, .. } =
+            ceiling;
         let (batches, shape) = (batches::from_spec(records)?, Concurrency::from(*shape));
         let name = format!("{DISPOSABLE}loop-{}", self.trials);
 
@@ -449,14 +423,8 @@ impl FixturePool {
             }
             CeilingLoop::Dsync => {
                 let depth = shape.connections * shape.window;
-                let own =
+                let write_shape =
                     WriteShape { bytes: batches.bytes_each, depth, blocks: BlockState::Prewritten };
-                let recorded = |like: &String| {
-                    let missing =
-                        || io::Error::other(format!("'{like}' has not run: size unknown"));
-                    self.writes.get(like).copied().ok_or_else(missing)
-                };
-                let write_shape = like.as_ref().map_or(Ok(own), recorded)?;
                 ceiling::direct::dsync(&mut jobs, write_shape)
             }
             CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),

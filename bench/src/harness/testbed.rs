@@ -314,7 +314,6 @@ impl Testbed {
         if appends && case.workload.target().is_none_or(|target| target.is_managed()) {
             self.write_limit.count_payload(row.bytes);
         }
-        self.pool.record_write_shape(&case.name, &row);
         row
     }
 

@@ -168,7 +168,7 @@ fn line(trial: &Trial) -> io::Result<Vec<u8>> {
     Ok(line)
 }
 
-/// Parses a trial. Up to 0.6.0, `quick` and `ratios` saved the fields of `row` at the top level.
+/// Parses a trial. Up to 0.6.0, `quick` saved the fields of `row` at the top level.
 fn parse_line(line: &str) -> serde_json::Result<Trial> {
     let mut all: serde_json::Value = serde_json::from_str(line)?;
     let case = serde_json::from_value(all["case"].take())?;

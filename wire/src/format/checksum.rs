@@ -1,7 +1,6 @@
 //! CRC-32C, the checksum of record batches and producer snapshots.
 //!
-//! The feature `crc-fast` selects an implementation that can use AVX-512. Which of the two is
-//! faster depends on the CPU: `ringlog-bench checksum` compares them.
+//! The feature `crc-fast` selects an implementation that can use AVX-512.
 //!
 //! `crc32c` and `Crc32c::update` are not inlined, because each caller would compile its own copy of
 //! the SIMD loops.

@@ -3,29 +3,23 @@
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 use super::append::IoTally;
-use super::{TrialContext, may_continue, pinned};
-use crate::load::threads::{in_parallel, join, on_core};
+use super::{TrialContext, may_continue};
+use crate::load::threads::{in_parallel, on_core};
 use crate::machine::meter::MachineSnapshot;
 use crate::metrics::row::RawMetrics;
 use crate::sys::{self, AlignedBuf, BlockRange, DIRECT_ALIGN, DirectOp, DirectRing};
 
 const BLOCK: u64 = DIRECT_ALIGN as u64;
-const ZEROS_STEP: usize = 1 << 20;
-/// Payload writes pause when the zero-fill thread lags by this many bytes.
-const ZEROS_BEHIND_MAX: u64 = 32 << 20;
 const READ_BYTES: usize = 1 << 20;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum BlockState {
     /// Written before the trial began.
     Prewritten,
-    /// Pre-written, while as many zeros go to another file, like the server's zero-fill
-    /// preallocation.
-    ZeroFilling,
     /// Allocated with `fallocate` in a new file, but never written.
     Fallocated,
 }
@@ -45,15 +39,8 @@ pub fn dsync(jobs: &mut [TrialContext<'_>], shape: WriteShape) -> io::Result<Raw
         Ok((open(ctx, shape.blocks)?, InFlight::new(DirectOp::WriteDsync, len_max, shape.depth)?))
     };
     run_jobs(jobs, prepare, |ctx, file, in_flight| {
-        let (cursor, ended) =
-            (WriteCursor::new(ctx, shape, Instant::now()), AtomicBool::new(false));
-        let writes = std::thread::scope(|scope| {
-            let zeros = (shape.blocks == BlockState::ZeroFilling)
-                .then(|| scope.spawn(|| cursor.write_zeros(&ended)));
-            let writes = in_flight.run(ctx.server_cpu, file, &|| cursor.next());
-            ended.store(true, Ordering::Relaxed);
-            zeros.map_or(Ok(()), join).and(writes)
-        })?;
+        let cursor = WriteCursor::new(ctx, shape, Instant::now());
+        let writes = in_flight.run(ctx.server_cpu, file, &|| cursor.next())?;
         let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
         Ok(IoTally { bytes, ..writes })
     })
@@ -114,23 +101,20 @@ struct WriteCursor<'a> {
     /// Payload bytes assigned so far, including the ranges that were refused at the end.
     taken: AtomicU64,
     refusals: AtomicU64,
-    zeros: AtomicU64,
-    failed: AtomicBool,
 }
 
 impl<'a> WriteCursor<'a> {
     fn new(ctx: &'a TrialContext<'a>, shape: WriteShape, start: Instant) -> Self {
-        let (taken, refusals, zeros, failed) = Default::default();
-        Self { ctx, shape, start, taken, refusals, zeros, failed }
+        let (taken, refusals) = Default::default();
+        Self { ctx, shape, start, taken, refusals }
     }
 
     /// The next range, or `None` if the loop must end.
     fn next(&self) -> Option<BlockRange> {
         let bytes = self.shape.bytes as u64;
         loop {
-            self.wait_for_zeros();
             let from = self.taken.fetch_add(bytes, Ordering::Relaxed);
-            if self.failed.load(Ordering::Relaxed) || !may_continue(self.ctx, self.start, from) {
+            if !may_continue(self.ctx, self.start, from) {
                 self.refusals.fetch_add(1, Ordering::Relaxed);
                 return None;
             }
@@ -150,41 +134,6 @@ impl<'a> WriteCursor<'a> {
 
     fn refused(&self) -> u64 {
         self.refusals.load(Ordering::Relaxed) * self.shape.bytes as u64
-    }
-
-    /// Waits while the zero-fill thread, which shares the device, lags too far.
-    fn wait_for_zeros(&self) {
-        let behind = || {
-            let zeros = self.zeros.load(Ordering::Relaxed);
-            self.taken.load(Ordering::Relaxed) > zeros + ZEROS_BEHIND_MAX
-        };
-        let is_zero_filling = self.shape.blocks == BlockState::ZeroFilling;
-        while is_zero_filling && behind() && !self.failed.load(Ordering::Relaxed) {
-            std::thread::sleep(Duration::from_micros(50));
-        }
-    }
-
-    /// Writes as many zeros as there is payload, to a separate file. The payload file's metadata
-    /// never changes, which is the best case for zero-fill preallocation.
-    fn write_zeros(&self, ended: &AtomicBool) -> io::Result<()> {
-        let written = pinned(self.ctx.server_cpu, || {
-            let file = sys::open_direct(&self.ctx.path("zeros"), true)?;
-            let buf = sys::zeroed_buf(ZEROS_STEP);
-            let period = (self.ctx.prewritten_bytes / ZEROS_STEP as u64).max(1);
-            let mut steps = 0;
-            while !ended.load(Ordering::Relaxed) {
-                if self.taken.load(Ordering::Relaxed) <= steps * ZEROS_STEP as u64 {
-                    std::thread::sleep(Duration::from_micros(50));
-                    continue;
-                }
-                file.write_all_at(&buf, steps % period * ZEROS_STEP as u64)?;
-                steps += 1;
-                self.zeros.store(steps * ZEROS_STEP as u64, Ordering::Relaxed);
-            }
-            Ok(())
-        });
-        self.failed.store(written.is_err(), Ordering::Relaxed);
-        written.map(|_| ())
     }
 }
 

@@ -31,10 +31,6 @@ pub struct CeilingWorkload {
     #[arg(long)]
     #[serde(default)]
     pub cold: bool,
-    /// Repeat the writes of the row with this name: equally large, and as many in flight
-    #[arg(long, value_name = "NAME")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub like: Option<String>,
     /// Reads of 1 MiB that `read` has in flight
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=256))]
     #[serde(default = "four")]
@@ -69,7 +65,7 @@ fn quarter_gib() -> u64 {
 impl CeilingWorkload {
     /// A loop for these records and connections, with defaults for everything else.
     pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> Self {
-        let (partitions, log, cold, like, slower) = (one(), quarter_gib(), false, None, 0);
+        let (partitions, log, cold, slower) = (one(), quarter_gib(), false, 0);
         let (depth, threads, only_dir) = (four(), one(), None);
         Self {
             of,
@@ -78,7 +74,6 @@ impl CeilingWorkload {
             partitions,
             log,
             cold,
-            like,
             depth,
             threads,
             only_dir,
@@ -92,7 +87,7 @@ impl CeilingWorkload {
         let requests =
             f64::from(self.records.batch) * f64::from(self.shape.connections * self.shape.window);
         let is_deep = requests * self.records.sizes().mean() >= f64::from(8 << 20);
-        let is_plain = self.like.is_none() && self.only_dir.is_none() && self.rate.is_none();
+        let is_plain = self.only_dir.is_none() && self.rate.is_none();
         self.of == CeilingLoop::Dsync && is_deep && is_plain
     }
 }
