@@ -6,6 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=${1:-target/bench-data}
+mkdir -p target/bench-data
 shift || true
 cargo build --release --workspace
 out=results/$(date +%F)-flush

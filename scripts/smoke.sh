@@ -16,6 +16,8 @@ bench=$bin/ringlog-bench
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+mkdir "$work/own" "$work/forbidden"
+
 echo "== as $(id -un)"
 "$bench" quick --smoke --dir "$work/own"
 

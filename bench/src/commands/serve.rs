@@ -4,6 +4,7 @@ use std::io;
 
 use ringlog::server::config::{BusyPollFlag, Flags};
 
+use crate::harness::threads::named_cpus;
 use crate::sys;
 
 #[derive(clap::Args)]
@@ -23,8 +24,7 @@ pub fn main(ChildServerArgs { mut flags }: ChildServerArgs) -> Result<(), String
 /// clients need the same cores. With `--remote` only the shards are pinned, as in production:
 /// uploads and downloads have threads of their own so that they take no time from a shard.
 fn pin(flags: &mut Flags) -> io::Result<()> {
-    let cpus = flags.cores.iter().flat_map(|list| list.split(','));
-    let cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
+    let cpus = named_cpus(flags.cores.as_deref());
     flags.busy_poll = Some(flags.busy_poll.unwrap_or(BusyPollFlag::Auto).decided());
     if cpus.is_empty() || flags.remote.is_some() { Ok(()) } else { sys::confine_to(&cpus) }
 }

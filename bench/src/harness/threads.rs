@@ -2,6 +2,7 @@
 //! server.
 
 use clap::Args;
+use ringlog::server::config::resolve_cores;
 use serde::Serialize;
 
 use super::workload::{EndToEndWorkload, FetchWorkload, ProduceWorkload, Workload};
@@ -30,8 +31,7 @@ impl ThreadArgs {
     /// The server's own flags `--shards` and `--cores` take precedence.
     pub fn place(self, workload: &Workload, topology: &Topology) -> Placement {
         let flags = workload.target().map_or("", |target| &target.flags);
-        let cpus = flag_value(flags, "--cores").unwrap_or_default().split(',');
-        let shard_cpus: Vec<usize> = cpus.filter_map(|cpu| cpu.parse().ok()).collect();
+        let shard_cpus = named_cpus(flag_value(flags, "--cores"));
         let asked = flag_value(flags, "--shards").and_then(|shards| shards.parse().ok());
         let asked = asked.or((!shard_cpus.is_empty()).then_some(shard_cpus.len()));
         let shards = match workload {
@@ -69,6 +69,13 @@ impl ThreadArgs {
         let placement = place(topology, &Demand { shards: left, clients, shard_cpus });
         Placement { shards: Vec::new(), ..placement }
     }
+}
+
+/// The CPUs in a value of the server's `--cores`. A wrong value names none, and the server's start
+/// then says why.
+pub fn named_cpus(list: Option<&str>) -> Vec<usize> {
+    let allowed = crate::sys::allowed_cpus().unwrap_or_default();
+    list.and_then(|list| resolve_cores(Some(list), None, &allowed).ok()).unwrap_or_default()
 }
 
 /// Moves the load off the CPUs to which the shards of a running server are pinned, if others are

@@ -143,3 +143,14 @@ fn quick_measures_a_curve_up_to_the_shards_that_were_asked_for() {
     assert!(curve.contains(", 2: ") && curve.contains(", 3: "), "{said}");
     assert!(report["details"]["peaks"][0]["ceiling"].as_f64() > Some(0.0));
 }
+
+#[test]
+fn the_load_avoids_the_cpus_of_a_range_in_cores() {
+    let cpu =
+        &report("produce --smoke --seconds 0.1", &[])["rows"][0]["row"]["placement"]["clients"][0];
+    let flags = format!("--flags=--cores {cpu}-{cpu}");
+    let report = report("produce --smoke --seconds 0.1", &[&flags]);
+    let placement = &report["rows"][0]["row"]["placement"];
+    assert_eq!(placement["shards"][0], *cpu);
+    assert!(placement["clients"][0] != *cpu || cpus() == 1, "{placement}");
+}

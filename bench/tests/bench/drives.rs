@@ -11,6 +11,9 @@ use crate::needs;
 /// Runs a command with the directories `a` and `b` below the one that it returns.
 fn bench(words: &str) -> (Output, tempfile::TempDir) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    for name in ["a", "b", "c", "drive-1", "drive-2"] {
+        fs::create_dir(dir.path().join(name)).unwrap();
+    }
     let words = words.split(' ').chain(["--smoke", "--json", "--dir", "a", "--dir", "b"]);
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog-bench"));
     (command.args(words).current_dir(&dir).output().unwrap(), dir)
@@ -73,6 +76,16 @@ fn a_data_dir_in_the_servers_flags_counts_as_a_dir() {
     let (output, dir) = bench("produce --seconds 0.1 --flags=--data-dir\tc");
     report(&output);
     assert_eq!(names(&dir.path().join("c")), [""; 0], "no records are left behind");
+}
+
+#[test]
+fn a_directory_that_does_not_exist_is_not_created_on_another_drive() {
+    for words in ["produce --dir missing", "compare --data-dir=missing --flush=os"] {
+        let (output, dir) = bench(&format!("{words} --seconds 0.1"));
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && said.contains("mount the drive"), "{said}");
+        assert!(!dir.path().join("missing").exists());
+    }
 }
 
 #[test]

@@ -276,6 +276,7 @@ fn a_soak_survives_a_logout_under_nohup_and_keeps_its_page_when_it_is_stopped() 
 #[test]
 fn a_terminals_ctrl_c_keeps_the_result_of_a_soak() {
     let dir = folder("", "");
+    fs::create_dir(dir.path().join("data")).unwrap();
     let words = "soak --rate 2000 --duration 10m --flags=--flush=os --out out --smoke --dir data";
     let mut command = Command::new(BENCH);
     command.args(words.split(' ')).current_dir(dir.path()).process_group(0);

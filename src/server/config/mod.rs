@@ -262,7 +262,8 @@ fn resolve_metrics(given: Option<String>) -> ConfigResult<Option<String>> {
     }
 }
 
-fn resolve_cores(
+/// The core of each shard, from the values of `--cores` and `--shards`.
+pub fn resolve_cores(
     given: Option<&str>,
     shards: Option<u16>,
     allowed: &[usize],
