@@ -27,55 +27,48 @@ mod units;
 
 use std::process::ExitCode;
 
-use clap::FromArgMatches;
 use ringlog_engine::io::process::signal;
 use ringlog_measure::{ceiling, drivers, load, machine, metrics, micro, server, stats, sys, text};
 
-use cli::{BenchCli, Command, command_line};
-use commands::run::{self, run_single};
-use commands::{compare, flush, hotcold, quick, selfcheck};
+use cli::{Command, command_line};
+use commands::single::run_single;
+use commands::{compare, flush, hotcold, quick, run, selfcheck};
 use harness::workload::Workload;
 
 /// Runs the command line. The exit code is 0 for success, 1 for a failure, 2 for a wrong command
-/// line, and 3 if `flush --check` found no policy within the limits.
+/// line, and 3 if `--check` has found a missed limit or a regression.
 pub fn main() -> ExitCode {
     if std::env::args_os().next().is_some_and(|name| name == server::program::AS_RINGLOG) {
         return ringlog::cli::main();
     }
     // All cases keep their connections open, so the limit of open files is raised if possible.
     let _ = signal::raise_nofile();
-    let matches = cli::matches();
-    let cli = BenchCli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    let result = match cli.command {
-        Command::Quick(flags) => quick::main(&flags),
-        Command::Flush(flags) => match flush::main(&flags) {
-            Ok(code) => return code,
-            Err(why) => Err(why),
-        },
-        Command::Hotcold(flags) => hotcold::main(&flags.set, &flags.reads),
-        Command::Compare(flags) => compare::main(&flags),
-        Command::Run(flags) => run::main(&flags),
-        Command::Produce(flags) => run_single("produce", &flags, Workload::Produce),
-        Command::Fetch(flags) => run_single("fetch", &flags, Workload::Fetch),
-        Command::Endtoend(flags) => run_single("endtoend", &flags, Workload::Endtoend),
-        Command::Restart(flags) => run_single("restart", &flags, Workload::Restart),
-        Command::Soak(flags) => commands::soak::main(&flags),
-        Command::Ceiling(flags) => commands::ceiling::main(&flags),
-        Command::Selfcheck(flags) => selfcheck::main(&flags),
+    let (command, sweep) = cli::parse();
+    let done = |()| ExitCode::SUCCESS;
+    let result = match command {
+        Command::Quick(flags) => quick::main(&flags, &sweep),
+        Command::Flush(flags) => flush::main(&flags, &sweep),
+        Command::Hotcold(flags) => hotcold::main(&flags, &sweep),
+        Command::Compare(flags) => compare::main(&flags, &sweep),
+        Command::Run(flags) => run::main(&flags, &sweep),
+        Command::Produce(flags) => run_single("produce", &flags, &sweep, Workload::Produce),
+        Command::Fetch(flags) => run_single("fetch", &flags, &sweep, Workload::Fetch),
+        Command::Endtoend(flags) => run_single("endtoend", &flags, &sweep, Workload::Endtoend),
+        Command::Restart(flags) => run_single("restart", &flags, &sweep, Workload::Restart),
+        Command::Soak(flags) => commands::soak::main(&flags, &sweep),
+        Command::Ceiling(flags) => commands::ceiling::main(&flags, &sweep),
+        Command::Selfcheck(flags) => selfcheck::main(&flags, &sweep),
         Command::Report(flags) => commands::report::main(&flags),
-        Command::Validation(flags) => commands::validation::main(&flags),
-        Command::Receive(flags) => commands::receive::main(&flags),
-        Command::Man => page(),
-        Command::Serve(flags) => commands::serve::main(*flags),
-        Command::Loop(flags) => ceiling::tokio::serve(&flags),
+        Command::Validation(flags) => commands::validation::main(&flags).map(done),
+        Command::Receive(flags) => commands::receive::main(&flags).map(done),
+        Command::Man => page().map(done),
+        Command::Serve(flags) => commands::serve::main(*flags).map(done),
+        Command::Loop(flags) => ceiling::tokio::serve(&flags).map(done),
     };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            note!("ringlog-bench: {why}");
-            ExitCode::FAILURE
-        }
-    }
+    result.unwrap_or_else(|why| {
+        note!("ringlog-bench: {why}");
+        ExitCode::FAILURE
+    })
 }
 
 /// Prints the manual page, which is made from the definitions of the flags.

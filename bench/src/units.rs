@@ -1,30 +1,98 @@
 //! Parses and range-checks the sizes, times and rates in flags.
 
+use std::str::FromStr;
+use std::time::Duration;
+
 use ringlog_engine::policy::units::parse_size;
 
 pub const DURATION_MAX_S: f64 = 7.0 * 86_400.0;
+const RECORDS_PER_S: std::ops::RangeInclusive<f64> = 1.0..=1e8;
+const BATCH_BYTES_MAX: u64 = 4 << 20;
 const LOG_BYTES_MIN: u64 = 64 << 10;
 /// The minimum of `--budget`. Less is hardly enough to measure every case once.
 const BUDGET_MIN_S: f64 = 10.0;
 
-pub fn parse_rate(text: &str) -> Result<f64, String> {
-    match text.parse::<f64>() {
-        Ok(rate) if (1.0..=1e8).contains(&rate) => Ok(rate),
-        _ => Err(format!("'{text}' is not a plain number from 1 to 100,000,000 (records/s)")),
+/// The value of `--rate`, per second.
+#[derive(Copy, Clone, Debug, PartialEq)]
+pub enum Rate {
+    Highest,
+    Records(f64),
+    Bytes(u64),
+}
+
+impl FromStr for Rate {
+    type Err = String;
+
+    /// Parses `0`, `50000`, `50k`, `1M/s` or `20MB/s`.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let amount = text.strip_suffix("/s").unwrap_or(text);
+        let rate = match amount {
+            "0" => Some(Self::Highest),
+            // A small `b` would stand for bits.
+            _ if amount.ends_with('B') => parse_size(amount).map(Self::Bytes),
+            _ => parse_rate(amount).ok().map(Self::Records),
+        };
+        rate.ok_or_else(|| {
+            format!("'{text}' is no rate: give 1 to 100M records per second, or bytes as in 20MB/s")
+        })
     }
 }
 
-/// Like [`parse_rate`], where 0 stands for the highest rate.
-pub fn parse_rate_or_zero(text: &str) -> Result<f64, String> {
-    if text == "0" { Ok(0.0) } else { parse_rate(text) }
+impl Rate {
+    /// The rate in whole records of so many bytes; `None` for the highest one.
+    pub fn records_per_s(self, record_bytes: f64) -> Result<Option<f64>, String> {
+        match self {
+            Self::Highest => Ok(None),
+            Self::Records(rate) => Ok(Some(rate)),
+            Self::Bytes(bytes) => match (bytes as f64 / record_bytes).round() {
+                rate if RECORDS_PER_S.contains(&rate) => Ok(Some(rate)),
+                rate => {
+                    Err(format!("--rate has {rate} of these records per second: give 1 to 100M"))
+                }
+            },
+        }
+    }
 }
 
-/// Parses a time such as `90`, `30m` or `12h`. Returns seconds.
-pub fn parse_duration(text: &str) -> Result<f64, String> {
+/// Parses a number per second, such as `2500`, `2.5k` or `1M`.
+pub fn parse_rate(text: &str) -> Result<f64, String> {
+    let exponent = [('k', "e3"), ('K', "e3"), ('M', "e6")].into_iter();
+    let plain = exponent
+        .filter_map(|(unit, power)| Some(format!("{}{power}", text.strip_suffix(unit)?)))
+        .next();
+    let rate =
+        plain.as_deref().unwrap_or(text).parse().ok().filter(|rate| RECORDS_PER_S.contains(rate));
+    rate.ok_or_else(|| format!("'{text}' is not a number from 1 to 100M, such as 2500 or 2.5k"))
+}
+
+/// Parses a rate in bytes such as `400MiB` or `50MB/s`.
+pub fn parse_pace(text: &str) -> Result<u64, String> {
+    let bytes = parse_size(text.strip_suffix("/s").unwrap_or(text)).filter(|bytes| *bytes > 0);
+    bytes.ok_or_else(|| format!("'{text}' is not a rate in bytes: try 50MB/s"))
+}
+
+/// Parses a time such as `90`, `1.5s`, `30m` or `12h`. Returns seconds.
+pub fn parse_seconds(text: &str) -> Result<f64, String> {
     let seconds =
         text.parse().ok().or(humantime::parse_duration(text).ok().map(|it| it.as_secs_f64()));
     let seconds = seconds.filter(|seconds| (0.05..=DURATION_MAX_S).contains(seconds));
-    seconds.ok_or_else(|| format!("'{text}' is not a time up to 7 days: try 90s, 30m or 12h"))
+    seconds
+        .ok_or_else(|| format!("'{text}' is not a time from 50ms to 7 days: try 90s, 30m or 12h"))
+}
+
+pub fn parse_budget(text: &str) -> Result<f64, String> {
+    let seconds = Some(parse_seconds(text)?).filter(|seconds| *seconds >= BUDGET_MIN_S);
+    seconds.ok_or_else(|| format!("'{text}' is less than {BUDGET_MIN_S} s, which gives no answer"))
+}
+
+pub fn parse_linger(text: &str) -> Result<Duration, String> {
+    let ms = if matches!(text, "0" | "0ms") { 0.0 } else { parse_ms(text)? };
+    Ok(Duration::from_micros((ms * 1e3).round() as u64))
+}
+
+pub fn parse_batch_size(text: &str) -> Result<u64, String> {
+    let bytes = Some(parse_bytes(text)?).filter(|bytes| *bytes <= BATCH_BYTES_MAX);
+    bytes.ok_or_else(|| format!("'{text}' is more than 4MiB"))
 }
 
 /// Parses a time such as `500us`, `10ms` or `1s`. Returns milliseconds.
@@ -34,28 +102,6 @@ pub fn parse_ms(text: &str) -> Result<f64, String> {
     match found.and_then(|(number, ms)| Some(number.trim().parse::<f64>().ok()? * ms)) {
         Some(ms) if (0.001..=60_000.0).contains(&ms) => Ok(ms),
         _ => Err(format!("'{text}' is not a time between 1us and 60s: try 500us or 10ms")),
-    }
-}
-
-pub fn parse_seconds(text: &str) -> Result<f64, String> {
-    let number = text.strip_suffix('s').unwrap_or(text);
-    match number.parse::<f64>() {
-        Ok(seconds) if (0.05..=86_400.0).contains(&seconds) => Ok(seconds),
-        _ => Err(format!("'{text}' is not between 0.05 seconds and a day")),
-    }
-}
-
-/// Parses a time budget such as `60s`, `5min` or `60`. Returns seconds.
-pub fn parse_budget(text: &str) -> Result<f64, String> {
-    let (number, unit) = match text.strip_suffix("min") {
-        Some(minutes) => (minutes, 60.0),
-        None => (text.strip_suffix('s').unwrap_or(text), 1.0),
-    };
-    match number.parse::<f64>().map(|number| number * unit) {
-        Ok(seconds) if (BUDGET_MIN_S..=86_400.0).contains(&seconds) => Ok(seconds),
-        _ => Err(format!(
-            "'{text}' is not between {BUDGET_MIN_S} s and a day; less time gives no answer"
-        )),
     }
 }
 
@@ -79,6 +125,18 @@ pub fn parse_bytes(text: &str) -> Result<u64, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_rate_counts_records_or_bytes_and_never_bits() {
+        let records = |text: &str| text.parse::<Rate>()?.records_per_s(2000.0);
+        for text in ["10000", "10k", "10k/s", "0.01M", "20MB/s", "20MB"] {
+            assert_eq!(records(text), Ok(Some(10_000.0)), "{text}");
+        }
+        assert_eq!(records("0"), Ok(None));
+        for text in ["20Mb/s", "20Mbit/s", "NaN", "-5", "1B/s", "200M", ""] {
+            assert!(records(text).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn sizes_take_units() {

@@ -33,7 +33,9 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
         let hot = &rows.iter().find(|trial| trial["case"]["name"] == "hot").unwrap()["row"];
         let mib = hot["bytes"].as_f64().unwrap() / f64::from(1 << 20);
         let text = result["verdict"].to_string();
-        let said = text.split_once("2 readers of ").unwrap().1.split_once(" MiB in 6 partitions");
+        let said =
+            text.split_once("6 partitions").and_then(|it| it.1.split_once("The old log has "));
+        let said = said.expect(&text).1.split_once(" MiB, and 2 readers");
         assert!((said.expect(&text).0.parse::<f64>().unwrap() - mib).abs() < 1.0, "{mib}: {text}");
         assert!((40.0..70.0).contains(&mib) && !text.contains("GiB"), "{mib}: {text}");
     }

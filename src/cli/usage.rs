@@ -26,9 +26,13 @@ pub struct Tip {
 
 /// Parses the arguments of this process. For `--help` or bad usage it prints that and exits.
 pub fn parse(command: Command, tips: &[Tip]) -> ArgMatches {
-    let args: Vec<OsString> = std::env::args_os().collect();
+    parse_from(command, &Vec::from_iter(std::env::args_os()), tips)
+}
+
+/// Like [`parse`], for these arguments.
+pub fn parse_from(command: Command, args: &[OsString], tips: &[Tip]) -> ArgMatches {
     let mut command = with_verbatim_examples(command);
-    let matches = command.try_get_matches_from_mut(&args).unwrap_or_else(|mut error| {
+    let matches = command.try_get_matches_from_mut(args).unwrap_or_else(|mut error| {
         correct_tip(&mut error, &mut command, args.get(1..).unwrap_or_default(), tips);
         hide_secrets(&mut error, args.get(1).is_some_and(|name| name == "user"));
         error.exit()

@@ -1,42 +1,41 @@
 //! The command `ceiling` measures the peak throughput of the device, the page cache and loopback
 //! for a given record size.
 
-use clap::Args;
+use std::process::ExitCode;
 
 use super::fio;
-use super::run::{LoadArgs, run_cases};
-use crate::harness::workload::{Case, CeilingLoop, CeilingWorkload, ConnectionArgs, Workload};
-use crate::load::records::RecordSpec;
+use super::single::{LoadArgs, run_cases};
+use super::sweep::Sweep;
+use crate::harness::workload::{CeilingLoop, CeilingWorkload, Load, Workload};
 
-const LOOPS: [(&str, CeilingLoop); 7] = [
+const LOOPS: [(&str, CeilingLoop); 8] = [
     ("append", CeilingLoop::Append),
     ("fdatasync", CeilingLoop::Fdatasync),
     ("prewritten", CeilingLoop::Prewritten),
     ("dsync", CeilingLoop::Dsync),
+    ("append-dsync", CeilingLoop::AppendDsync),
     ("loopback", CeilingLoop::Loopback),
     ("serve", CeilingLoop::Serve),
     ("serve, durable", CeilingLoop::ServeDurable),
 ];
 
-#[derive(Args, Clone, Debug)]
-pub struct CeilingArgs {
-    #[command(flatten)]
-    pub records: RecordSpec,
-    #[command(flatten)]
-    pub shape: ConnectionArgs,
-}
+const SECONDS: f64 = 2.0;
 
-/// Runs the minimal loops with these records, and then fio for comparison.
-pub fn main(one: &LoadArgs<CeilingArgs>) -> Result<(), String> {
-    let CeilingArgs { records, shape } = &one.workload;
-    let case = |(name, of)| {
-        let workload = Workload::Ceiling(CeilingWorkload::plain(of, records.clone(), *shape));
-        Case::new(name, workload)
-    };
+/// Runs the minimal loops with the load's batches, and then fio for comparison. With a rate, the
+/// drive also commits the records that are due.
+pub fn main(flags: &LoadArgs<Load>, sweep: &Sweep) -> Result<ExitCode, String> {
+    let mut cases = Vec::new();
+    for (variant, LoadArgs { workload: load, .. }) in sweep.each::<LoadArgs<Load>>() {
+        let closed = Load::closed(load.mean_batch(), load.shape);
+        let closed = LOOPS
+            .map(|(name, of)| (name, of, Load { partitions: load.partitions, ..closed.clone() }));
+        let paced = load.rate.map(|_| ("dsync", CeilingLoop::Dsync, load));
+        for (name, of, load) in closed.into_iter().chain(paced) {
+            cases.push(variant.case(name, Workload::Ceiling(CeilingWorkload::plain(of, load))));
+        }
+    }
     let question = "What are the limits of this device, this page cache and this loopback?";
-
-    let cases = LOOPS.map(case).to_vec();
-    run_cases("ceiling", question.to_string(), cases, one)?;
-    let bytes = records.batch as usize * records.record.mean() as usize;
-    fio::cross_check(bytes, &one.common)
+    let code = run_cases("ceiling", question, cases, &flags.set, Some(SECONDS))?;
+    let bytes = flags.workload.batch_records() * flags.workload.records.mean_bytes();
+    fio::cross_check(bytes as usize, &flags.set.common).map(|()| code)
 }

@@ -8,6 +8,7 @@ use crate::machine::placement::Placement;
 use crate::metrics::row::TrialRow;
 use crate::report::RunReport;
 use crate::report::data::Estimate;
+use crate::report::noise::noise_warnings;
 use crate::sys;
 use crate::text::{counted, duration, rounded, size};
 use crate::trials::scheduler::TrialPlan;
@@ -94,7 +95,7 @@ fn outran_drive(run: &RunResults<'_>) -> Option<String> {
     let all = cases.filter_map(|planned| rates(&planned.case));
     let (name, acked, sustained) = all.max_by(|a, b| (a.1 / a.2).total_cmp(&(b.1 / b.2)))?;
     Some(format!(
-        "'{name}' had {} MB/s into the page cache, but the drive sustains only {} of them.",
+        "'{name}' was acked from the page cache at {} MB/s, but the drive sustains only {} MB/s.",
         rounded(acked),
         rounded(sustained)
     ))
@@ -120,10 +121,11 @@ pub fn add(report: &mut RunReport, testbed: &mut Testbed, run: &RunResults<'_>, 
     });
     let widest = run.trials.iter().map(|trial| trial.case.workload.partitions()).max();
     let dirs = testbed.device.dirs.len();
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let is_unfinished = sys::is_interrupted() && can_continue(run.trials);
     let warnings = [
         is_unfinished.then(|| "The run was interrupted, so this answer is provisional.".into()),
-        report.disturbed.take(),
+        noise_warnings(run.trials, cores, testbed.env.no_disk(), run.experiment.shows_stalls),
         drive_changed(run),
         outran_drive(run),
         shared.map(|why| format!("Oversubscribed: {why}.")),

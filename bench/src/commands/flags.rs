@@ -35,9 +35,9 @@ pub struct CommonArgs {
     /// Seed for the random order of the trials [default: the current time]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Directory to measure in, once for each drive; a temporary directory is created there and
-    /// removed at the end [default: the build's target directory; the current directory for an
-    /// installed program]
+    /// Existing directory to measure in, once for each drive; a temporary directory is created
+    /// there and removed at the end [default: the build's target directory; the current directory
+    /// for an installed program]
     #[arg(long, value_name = "DIR")]
     #[serde(skip)]
     pub dir: Vec<PathBuf>,
@@ -74,9 +74,9 @@ impl CommonArgs {
 
 #[derive(Args, Clone, Debug, Default)]
 pub struct LimitArgs {
-    /// Seconds of warm-up before the first trial of a load with a fixed rate [default: 0.2, or the
+    /// Warm-up before the first trial of a load with a fixed rate [default: 0.2s, or the
     /// workload's]
-    #[arg(long, value_parser = parse_seconds)]
+    #[arg(long, value_parser = parse_seconds, value_name = "TIME")]
     pub warm_up: Option<f64>,
     /// Maximum bytes that the run may write, write amplification included; trials and logs are
     /// shortened to keep within it [default: what the drives can write in the run's time, and at
@@ -101,10 +101,17 @@ pub struct TimeArgs {
     /// Number of trials for everything that is compared, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Seconds of load in a trial [default: 1; 2 for hotcold without --remote; for a step of
-    /// flush, what fits]
-    #[arg(long, value_parser = parse_seconds)]
+    /// Length of a trial [default: 1s; 2s for hotcold without --remote; for a step of flush, what
+    /// fits]
+    #[arg(long, value_parser = parse_seconds, value_name = "TIME")]
     pub seconds: Option<f64>,
+}
+
+/// Changes `--seconds` for a command whose one trial may be its whole run.
+pub fn as_duration(flag: clap::Arg) -> clap::Arg {
+    let help = "Length of the load, such as 90s or 30m [default: 10s; 15min for soak; 2s for \
+                ceiling; 1s for each trial of a sweep; that of a file]";
+    flag.long("duration").visible_alias("seconds").help(help)
 }
 
 impl TimeArgs {

@@ -9,6 +9,7 @@ mod fio;
 pub mod flags;
 pub mod flush;
 pub mod hotcold;
+mod question;
 pub mod quick;
 pub mod receive;
 pub mod report;
@@ -16,23 +17,26 @@ pub mod run;
 pub mod selfcheck;
 pub mod serve;
 pub mod shapes;
+pub mod single;
 mod sizing;
 pub mod soak;
+pub mod sweep;
+pub mod user_file;
 pub mod validation;
 mod values;
 pub mod workloads;
 
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
-use crate::drivers::sustained::PROBE_BYTES;
 use crate::harness::repeats::Repeats;
 use crate::harness::scratch_dir::{in_scratch_dirs, usable_space, with_data_dirs};
 use crate::harness::testbed::{Testbed, TestbedConfig};
 use crate::harness::threads::ThreadArgs;
-use crate::harness::workload::{Case, Workload};
+use crate::harness::workload::{Case, ProduceWorkload, Workload};
 use crate::load::address::resolve;
 use crate::load::mixed::CHECK_FAILED;
 use crate::machine::listener;
@@ -41,7 +45,6 @@ use crate::output::result_dir::RunIdentity;
 use crate::output::summary::{PairResult, RunSummary};
 use crate::output::{print_result, result_dir};
 use crate::report::RunReport;
-use crate::report::noise::noise_warnings;
 use crate::sys;
 use crate::text::{percent, rounded, size};
 use crate::trials::Trial;
@@ -51,10 +54,15 @@ use crate::trials::trial_set::TrialSet;
 use flags::{CommonArgs, EngineArg, LimitArgs, TimeArgs};
 use sizing::Hardware;
 
+/// The exit code of a run that `--check` has failed.
+const CHECK_FAILED_CODE: u8 = 3;
 const BUDGET_S: f64 = 60.0;
 /// Seconds of the budget reserved for stopping servers, removing files and writing the report.
 const END_S: f64 = 1.5;
 const TRIAL_OVERHEAD_S: f64 = 0.2;
+/// The forecast of the wear counts a block for each commit, up to this many commits a second.
+const BLOCK_BYTES: f64 = 4096.0;
+const COMMITS_PER_S_MAX: f64 = 10_000.0;
 /// Maximum bytes of memory that are kept resident for the page cache between trials.
 const PAGE_RESERVE_MAX: u64 = 256 << 20;
 
@@ -90,6 +98,8 @@ pub struct Experiment {
     pub pays_write_back: bool,
     /// Raises the default of `--max-write`.
     pub usual_writes: u64,
+    /// True with `--check`.
+    pub is_checked: bool,
 }
 
 /// Runs trials, and adds the cases that it finds to the plan.
@@ -120,6 +130,15 @@ pub struct CommandOutput {
     pub more: Value,
     /// More JSON files for `--out`, with their names.
     pub files: Vec<(&'static str, Value)>,
+    /// The limit that was missed, or the regression.
+    pub missed: Option<String>,
+}
+
+/// The exit code of a run that has its answer. `missed` is given only with `--check`.
+pub fn checked(missed: Option<String>) -> ExitCode {
+    missed
+        .inspect(|why| note!("ringlog-bench: the check has failed: {why}"))
+        .map_or(ExitCode::SUCCESS, |_| CHECK_FAILED_CODE.into())
 }
 
 impl Experiment {
@@ -154,7 +173,7 @@ pub fn run_experiment(
     common: &CommonArgs,
     limits: &LimitArgs,
     make: impl FnOnce(&RunResults<'_>) -> CommandOutput,
-) -> Result<(), String> {
+) -> Result<ExitCode, String> {
     let began = Instant::now();
     let targets = experiment.plan.cases.iter().filter_map(|it| it.case.workload.target());
     let parents = with_data_dirs(&common.dir, targets)?;
@@ -197,17 +216,15 @@ pub fn run_experiment(
             log_bytes_max: testbed.limits.log_bytes,
         };
         let mut output = make(&run);
+        let missed = output.missed.take().filter(|_| experiment.is_checked);
         output.report.shorten();
         if output.report.data.0.is_empty() {
             output.report.data = values::data(run.trial_set());
         }
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        output.report.disturbed =
-            noise_warnings(&trials, cores, testbed.env.no_disk(), experiment.shows_stalls);
         conditions::add(&mut output.report, &mut testbed, &run, trial_bytes);
         print_result(&summary(&run, &testbed, output), &trials, &common.output_options())?;
         ended.map_err(|error| format!("cleaning up: {error}"))?;
-        exit_status(&testbed, &run, common.smoke)
+        exit_status(&testbed, &run, common.smoke).map(|()| checked(missed))
     })
 }
 
@@ -243,8 +260,8 @@ fn prepare(
     let testbed = search.testbed();
     testbed.set_limits(sizing::fit(experiment, hardware, max_write));
     if let ([only], true) = (&experiment.plan.cases[..], experiment.question.is_empty()) {
-        let load = testbed.load_of(&only.case);
-        experiment.question = format!("How does the server take this load: {load}?");
+        experiment.question =
+            format!("How does the server take this load: {}?", testbed.load_of(&only.case));
     }
     announce(testbed, experiment, hardware);
     if let Some(strategy) = experiment.search.take() {
@@ -285,7 +302,6 @@ fn open(
     let has_baseline = cases.iter().any(|planned| planned.case.workload.target().is_none());
     let shards = common.threads.shards.or(has_baseline.then_some(1));
     let settings = TestbedConfig {
-        seed: experiment.schedule.seed,
         fill_bytes: if common.smoke { 0 } else { fills },
         server_flags: flags,
         shared_dirs: common.dir.len().max(1),
@@ -324,17 +340,21 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         note!("speed      about {} MB/s written{}", rounded(write), read.unwrap_or_default());
         writes = writes.min((write * 1e6 * seconds * hardware.copies()) as u64);
     }
-    // The journal may write a fixed rate twice, and the drives are measured after a soak that lags.
-    let probe = (PROBE_BYTES * u64::from(hardware.shards.max(hardware.dirs))) as f64;
+    // The journal may write a fixed rate twice, and a commit has at least a block.
     let offered = |it: &PlannedCase| {
-        let Workload::Produce(load) = &it.case.workload else { return None };
-        let after = it.case.workload.mixed().map_or(0.0, |_| probe);
-        Some(2.0 * load.rate? * load.records.sizes().mean() * each(it) + after)
+        let Workload::Produce(ProduceWorkload { load, .. }) = &it.case.workload else {
+            return None;
+        };
+        let backlog = it.case.workload.mixed().map_or(0, |mixed| mixed.backlog) as f64;
+        let commits = (load.rate? / load.request_records()).min(COMMITS_PER_S_MAX);
+        let bytes = load.rate? * load.records.mean_bytes();
+        Some((2.0 * bytes + commits * BLOCK_BYTES) * (each(it) + 2.0 * backlog / bytes))
     };
     let has_backlog =
         cases.clone().filter_map(|it| it.case.workload.mixed()).any(|it| it.backlog > 0);
-    if let Some(bytes) = cases.clone().map(offered).sum::<Option<f64>>().filter(|_| !has_backlog) {
-        writes = writes.min((bytes * f64::from(schedule.blocks) * hardware.copies()) as u64);
+    if let Some(bytes) = cases.clone().map(offered).sum::<Option<f64>>() {
+        let blocks = f64::from(schedule.blocks).min(seconds / cases.clone().map(each).sum::<f64>());
+        writes = writes.min((bytes * blocks.max(1.0) * hardware.copies()) as u64);
     }
     let is_own = cases.clone().any(|it| it.case.workload.target().is_none_or(|it| it.is_managed()));
     if let Some(share) =
@@ -356,7 +376,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
 
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {
     let RunResults { experiment, trials, .. } = run;
-    let CommandOutput { report, details, more, files } = output;
+    let CommandOutput { report, details, more, files, .. } = output;
     let sentences = report.sentences.iter().chain(&report.notes);
     let sentences = sentences.map(crate::output::terminal::line);
     let mut names: Vec<String> = Vec::new();

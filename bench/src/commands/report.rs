@@ -4,16 +4,18 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use clap::Args;
 
-use super::{Experiment, RunResults, run};
+use super::{Experiment, RunResults, checked, question};
 use crate::output::result_dir::{
     PAGE, has_trials, is_result, read_summary, read_trials, write_charts, write_page,
 };
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
-use crate::report::data::{DataPoint, Estimate};
+use crate::report::data::{DataPoint, DataTable, Estimate};
+use crate::report::ratio::{P99_TOLERANCE, TOLERANCE};
 use crate::report::{ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow};
 use crate::text::{at_path, factor, rounded};
 use crate::trials::Trial;
@@ -26,9 +28,15 @@ pub struct ReportArgs {
     /// The page [default: report.html in the directory; none for several directories]
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
+    /// Exit with code 3 if the second of two results is clearly worse than the first
+    #[arg(long)]
+    pub check: bool,
 }
 
-pub fn main(flags: &ReportArgs) -> Result<(), String> {
+pub fn main(flags: &ReportArgs) -> Result<ExitCode, String> {
+    if flags.check && flags.dirs.len() != 2 {
+        return Err("--check needs two results: the baseline, and then the new one".into());
+    }
     let read = |dir: &PathBuf| {
         let summary = read_summary(dir)?;
         // A published result has its report and no trials.
@@ -40,19 +48,58 @@ pub fn main(flags: &ReportArgs) -> Result<(), String> {
     if let ([dir], [(summary, trials)]) = (&flags.dirs[..], &runs[..]) {
         let path = flags.out.clone().unwrap_or_else(|| dir.join(PAGE));
         write(summary, &build(summary, trials), trials, &path, Some(dir))?;
-        return print(&format!("{}\n", path.display()));
+        return print(&format!("{}\n", path.display())).map(|()| ExitCode::SUCCESS);
     }
     let names = names(&flags.dirs);
     let (mut report, differences) = (join_reports(&names, &runs), differences(&runs));
+    let reports = Vec::from_iter(runs.iter().map(|(summary, trials)| build(summary, trials)));
+    let missed = if flags.check { regression(&reports[0].data, &reports[1].data)? } else { None };
     let (summary, trials) = side_by_side(&names, runs);
     report.sentences.insert(0, Sentence::new("Different runs, at different times", DIFFERENT));
     report
         .sentences
         .push(Sentence::new(format!("What differs ({})", names.join(" | ")), differences));
-    let Some(out) = &flags.out else { return print(&terminal::render(&report)) };
-    write(&summary, &report, &trials, out, None)?;
-    print(&format!("{}{}\n", terminal::render(&report), out.display()))
+    let mut text = terminal::render(&report);
+    if let Some(out) = &flags.out {
+        write(&summary, &report, &trials, out, None)?;
+        text += &format!("{}\n", out.display());
+    }
+    print(&text).map(|()| checked(missed))
 }
+
+/// Finds the value that has become worse by most, if that is more than runs at different times
+/// differ by chance.
+fn regression(old: &DataTable, new: &DataTable) -> Result<Option<String>, String> {
+    let pairs = new.0.iter().filter_map(|it| {
+        let same =
+            old.0.iter().find(|other| other.subject == it.subject && other.metric == it.metric)?;
+        let is_of_machine = it.subject.row.starts_with("drive")
+            || it.metric.contains("ceiling")
+            || it.subject.lag_gb.is_some();
+        let (old, new) = (same.estimate, it.estimate);
+        // This is the factor between the nearer ends of the two ranges.
+        let gap = match it.unit.as_str() {
+            _ if is_of_machine || it.metric == "stored" => return None,
+            "ms" | "s" | "s/GB" => new.low / old.high,
+            "MB/s" | "rec/s" => old.low / new.high,
+            _ => return None,
+        };
+        let has_ranges = old.low < old.high && new.low < new.high;
+        let tolerance = match (it.metric.contains("p99"), has_ranges) {
+            (true, true) => P99_TOLERANCE,
+            (true, false) => f64::INFINITY,
+            (false, true) => TOLERANCE,
+            (false, false) => SINGLE_TOLERANCE,
+        };
+        Some((gap / tolerance, it, new.value / old.value))
+    });
+    let worst = pairs.filter(|it| !it.0.is_nan()).max_by(|a, b| a.0.total_cmp(&b.0));
+    let (excess, point, times) = worst.ok_or("--check: the two results have no row in common")?;
+    Ok((excess > 1.0).then(|| format!("'{}' is {} its baseline", point.name(), factor(times))))
+}
+
+/// Without ranges, only a value that is worse by this factor is a regression.
+const SINGLE_TOLERANCE: f64 = 2.0;
 
 const DIFFERENT: &str = "no ratio has a confidence interval, so rely only on one that lies \
                          beyond the ranges in parentheses.";
@@ -97,7 +144,7 @@ fn build(summary: &RunSummary, trials: &[Trial]) -> RunReport {
     };
     let (experiment, log_bytes_max) = (&experiment, None);
     let run = RunResults { experiment, trials, searched: &[], seconds: 0.0, log_bytes_max };
-    let mut report = run::output(&run).report;
+    let mut report = question::output(&run).report;
     if !summary.answer.is_empty() {
         report.sentences = vec![Sentence::new("", summary.answer.clone())];
     }

@@ -2,15 +2,22 @@
 //! machine, and whether it detects an injected slowdown.
 //!
 //! A minimal durable server runs twice unchanged (an A/A test), and once with its acks delayed by
-//! 10 %. ringlog with the policy `group` is also compared with itself.
+//! 10 %. ringlog with the policy `group` is also compared with itself. A last pair shows
+//! whether the load slows the server: it differs only in that the shard and the load thread swap
+//! their CPUs, of which one may also take the drive's interrupts.
+
+use std::process::ExitCode;
 
 use clap::Args;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
+use super::sweep::Sweep;
 use super::values::missing;
 use super::{CommandOutput, Experiment, RunResults, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
+use crate::machine::placement::{Demand, place};
+use crate::machine::topology::Topology;
 use crate::report::ratio::interval;
 use crate::report::{
     Bar, BarChart, Chart, ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow,
@@ -24,6 +31,9 @@ use crate::units::parse_seconds;
 const BYTES_MAX: u64 = 16 << 20;
 /// The injected slowdown, in percent.
 const INJECTED: u32 = 10;
+/// The load slows the server if swapping their CPUs lowers the p50 below this share.
+const SWAPPED_SHARE_MIN: f64 = 0.8;
+const SWAP_TRIALS: u32 = 10;
 
 #[derive(Args, Clone, Debug)]
 pub struct SelfcheckArgs {
@@ -34,36 +44,40 @@ pub struct SelfcheckArgs {
     pub common: CommonArgs,
 }
 
-pub fn main(flags: &SelfcheckArgs) -> Result<(), String> {
+pub fn main(flags: &SelfcheckArgs, sweep: &Sweep) -> Result<ExitCode, String> {
+    sweep.only(|_| false, "run it once for each value")?;
     let SelfcheckArgs { seconds, common } = flags;
     let cases = cases();
     let span = TrialSpan { seconds: *seconds, bytes_max: BYTES_MAX, warm_up: 0.2 };
-    let planned = cases.iter().map(|case| PlannedCase::new(case.clone(), span, 2)).collect();
-    let pairs = pairs(&cases).to_vec();
+    let trials = |at| if at < 5 { 2 } else { SWAP_TRIALS };
+    let planned = cases
+        .iter()
+        .zip(0..)
+        .map(|(case, at)| PlannedCase::new(case.clone(), span, trials(at)))
+        .collect();
+    let pairs = pairs(&cases)[..3].to_vec();
     let experiment = Experiment {
         name: "selfcheck".into(),
         question: "How small a difference shows on this machine?".into(),
         plan: TrialPlan::new(planned, pairs),
         schedule: schedule(&TimeArgs::default(), common),
+        search: Some(Box::new(|search, plan, _| swap_cpus(plan, &search.testbed().topology))),
         ..Experiment::default()
     };
-    let mut is_found = true;
-    let limits = LimitArgs::default();
-    run_experiment(experiment, common, &limits, |run| {
-        let (output, injected) = output(&cases, run);
-        is_found = injected;
+    let mut failure = None;
+    let code = run_experiment(experiment, common, &LimitArgs::default(), |run| {
+        let cases = std::array::from_fn(|at| run.experiment.plan.cases[at].case.clone());
+        let output = output(&cases, run);
+        failure.clone_from(&output.missed);
         output
     })?;
-    if !is_found {
-        return Err(format!(
-            "{INJECTED} % more latency was not detected in the noise of this machine"
-        ));
-    }
-    Ok(())
+    failure.map_or(Ok(code), Err)
 }
 
-/// The cases: the minimal server twice, the same 10 % slower, and `group` twice.
-fn cases() -> [Case; 5] {
+/// The cases: the minimal server twice, the same 10 % slower, `group` twice, and a load of many
+/// requests twice.
+fn cases() -> [Case; 7] {
+    let busy = |name: &str| Case::parse(name, "produce --rate 20000 --partitions 200", None);
     let small = |name: &str, slower: u32| {
         let words = "ceiling --of serve-durable --batch 4 --connections 4 --window 1";
         Case::parse(name, &format!("{words} --slower {slower}"), None)
@@ -77,14 +91,27 @@ fn cases() -> [Case; 5] {
         small("10 % slower", INJECTED),
         group("group"),
         group("group again"),
+        busy("many requests"),
+        busy("CPUs swapped"),
     ]
 }
 
-fn pairs([one, same, slower, group, again]: &[Case; 5]) -> [(Case, Case, Metric); 3] {
+/// Gives the last case's shard the CPU that the load has in the others.
+fn swap_cpus(plan: &mut TrialPlan, topology: &Topology) {
+    let usual = place(topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
+    if let Some(target) = plan.cases.last_mut().and_then(|it| it.case.workload.target_mut()) {
+        target.flags = format!("--cores {}", usual.clients[0]);
+    }
+}
+
+fn pairs(
+    [one, same, slower, group, again, busy, swapped]: &[Case; 7],
+) -> [(Case, Case, Metric); 4] {
     [
         (same.clone(), one.clone(), Metric::P50),
         (slower.clone(), one.clone(), Metric::P50),
         (again.clone(), group.clone(), Metric::P50),
+        (swapped.clone(), busy.clone(), Metric::P50),
     ]
 }
 
@@ -98,9 +125,14 @@ struct Check {
     resolution: Option<f64>,
 }
 
-fn checks(cases: &[Case; 5], run: &RunResults<'_>) -> [Check; 3] {
+fn checks(cases: &[Case; 7], run: &RunResults<'_>) -> [Check; 4] {
     let (trials, pairs) = (run.trial_set(), pairs(cases));
-    let names = ["a small server and itself", "the same, 10 % slower", "policy group and itself"];
+    let names = [
+        "a small server and itself",
+        "the same, 10 % slower",
+        "policy group and itself",
+        "shard and load swapped",
+    ];
     std::array::from_fn(|at| {
         let (case, against, metric) = &pairs[at];
         let range = interval_95(&trials.ratios(case, against, *metric));
@@ -130,6 +162,21 @@ fn detection(injected: Option<&BlockComparison>) -> (Sentence, bool) {
     (Sentence::new(format!("A delay of {INJECTED} %, added on purpose, {finding}"), text), is_found)
 }
 
+/// Says whether the load slows the server. The flag is true if it does.
+fn disturbance(swapped: &BlockComparison) -> (Sentence, bool) {
+    let is_slowed = swapped.certainty == Certainty::Sure && swapped.times < SWAPPED_SHARE_MIN;
+    let lead = if is_slowed {
+        "The load may slow the server"
+    } else {
+        "The load does not slow the server"
+    };
+    let text = format!(
+        "with their CPUs swapped, 20,000 requests a second have {} the p50.",
+        factor(swapped.times)
+    );
+    (Sentence::new(lead, text), is_slowed)
+}
+
 /// Says how many pairs of equal servers were called different.
 fn false_alarms(equal: [&Check; 2]) -> Option<Sentence> {
     let measured: Vec<&BlockComparison> =
@@ -144,7 +191,7 @@ fn false_alarms(equal: [&Check; 2]) -> Option<Sentence> {
     (!measured.is_empty()).then(|| Sentence::new("False alarms", text))
 }
 
-fn table(checks: &[Check; 3]) -> ReportTable {
+fn table(checks: &[Check; 4]) -> ReportTable {
     let entry = |check: &Check| {
         let cells = [
             check.compared.as_ref().map_or("-".into(), |it| format!("{:.2}x", it.times)),
@@ -162,7 +209,7 @@ fn table(checks: &[Check; 3]) -> ReportTable {
     }
 }
 
-fn chart(checks: &[Check; 3]) -> Option<Chart> {
+fn chart(checks: &[Check; 4]) -> Option<Chart> {
     let bar = |check: &Check| {
         let value = check.resolution?;
         Some(Bar { name: check.name.into(), value, text: percent(value), ..Bar::default() })
@@ -179,9 +226,9 @@ fn chart(checks: &[Check; 3]) -> Option<Chart> {
     })
 }
 
-fn output(cases: &[Case; 5], run: &RunResults<'_>) -> (CommandOutput, bool) {
+fn output(cases: &[Case; 7], run: &RunResults<'_>) -> CommandOutput {
     let checks = checks(cases, run);
-    let [equal, injected, group] = &checks;
+    let [equal, injected, group, swapped] = &checks;
     let resolution = match group.resolution {
         Some(share) => Sentence::new(
             format!("This machine shows differences in p50 latency from {} on", percent(share)),
@@ -191,6 +238,8 @@ fn output(cases: &[Case; 5], run: &RunResults<'_>) -> (CommandOutput, bool) {
     };
     let (detection, is_found) = detection(injected.compared.as_ref());
     let mut sentences = vec![resolution, detection];
+    let (disturbance, is_slowed) = swapped.compared.as_ref().map(disturbance).unzip();
+    sentences.extend(disturbance);
     sentences.extend(false_alarms([equal, group]));
     sentences.extend(missing(run.trial_set(), cases));
     let report = RunReport {
@@ -205,5 +254,15 @@ fn output(cases: &[Case; 5], run: &RunResults<'_>) -> (CommandOutput, bool) {
         ],
         ..RunReport::default()
     };
-    (CommandOutput { report, ..CommandOutput::default() }, is_found)
+    let missed = if is_slowed == Some(true) {
+        Some(
+            "the load slows the server: give the shard the load's CPU, by --flags \"--cores N\""
+                .into(),
+        )
+    } else {
+        (!is_found).then(|| {
+            format!("{INJECTED} % more latency was not detected in the noise of this machine")
+        })
+    };
+    CommandOutput { report, missed, ..CommandOutput::default() }
 }

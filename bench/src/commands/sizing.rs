@@ -10,7 +10,8 @@ use crate::trials::search::{SIZING, Search};
 
 const SIZING_S: f64 = 0.4;
 /// The flags of the ceiling that shows the drives' write bandwidth.
-pub const LARGE_WRITES: &str = "--of dsync --record 65536 --batch 16 --connections 1 --window 16";
+pub const LARGE_WRITES: &str =
+    "--of append-dsync --record 65536 --batch 16 --connections 1 --window 16";
 /// The default of `--max-write` is at least this.
 const WRITES_USUAL: u64 = 16 << 30;
 /// The same with `--rounds`, which may take much longer.
@@ -191,11 +192,10 @@ fn log_sizes(plan: &TrialPlan) -> Vec<u64> {
         let Some(&mut bytes) = workload.log_bytes_mut() else { continue };
         // Workloads share a log if these properties are equal.
         let own = match &workload {
-            Workload::Fetch(fetch) => format!("{:?}", fetch.replies.as_ref().map(|one| &one.batch)),
             Workload::Endtoend(live) if live.behind.is_some() => "appended".to_string(),
             Workload::Restart(_) => "restart".to_string(),
             Workload::Remote(remote) => format!("remote {}", remote.load.appends_to_log()),
-            _ => "None".to_string(),
+            _ => format!("{:?}", workload.load().log_batch()),
         };
         let log =
             (bytes, workload.target().map(|target| target.server()), workload.partitions(), own);
@@ -238,18 +238,17 @@ mod tests {
     fn define(line: &str) -> Result<Experiment, String> {
         match BenchCli::parse_from(["bench"].into_iter().chain(line.split(' '))).command {
             Command::Quick(flags) => quick::define(&flags),
-            Command::Flush(flags) => flush::define(&flags),
-            Command::Hotcold(flags) => {
-                Ok(hotcold::define(&flags.set, &hotcold::Rows::new(&flags.set, &flags.reads)?))
-            }
+            Command::Flush(flags) => Ok(flush::define(&flags)),
+            Command::Hotcold(flags) => Ok(hotcold::define(&flags, &hotcold::Rows::new(&flags)?)),
             Command::Compare(flags) => Ok(compare::define(&flags, &flags.both()?)),
             Command::Run(flags) => {
-                let file = run::file::ExperimentFile::open(&flags.experiment.unwrap())?;
-                Ok(run::define(&file, &flags.set))
+                let file = run::file::ExperimentFile::open(&flags.experiment.unwrap(), &[])?;
+                Ok(run::define(&file, &flags.flags.set))
             }
             Command::Soak(flags) => {
-                let (long, load) = (soak::long_run(&flags.long, &flags.load)?, &flags.load);
-                Ok(workloads::define(&long, &load.limits, &load.common))
+                let long = soak::long_run(&flags, 1)?;
+                let case = Case::new("soak", Workload::Produce(long.workload.clone()));
+                Ok(workloads::define(&[(case, long)], &flags.load.set))
             }
             _ => Err("no question".into()),
         }
@@ -288,7 +287,9 @@ mod tests {
                     assert!(span.seconds >= 1.0 && bytes >= hardware.write_rate, "{what}");
                     // A hot log is read again and again, but a backlog must fit into memory.
                     let (cold, readers, most) = match &case.workload {
-                        Workload::Fetch(it) if it.cold => (it.log, it.connections, u64::MAX),
+                        Workload::Fetch(it) if it.cold => {
+                            (it.log, it.load.shape.connections, u64::MAX)
+                        }
                         Workload::Endtoend(it) if it.cold => match it.behind {
                             Some(behind) => (behind, 1, hardware.memory),
                             None => (it.log, 1, u64::MAX),

@@ -1,10 +1,13 @@
 //! The command `soak` runs the load of `produce` for a long time, with consumers and retention.
 
+use std::process::ExitCode;
+
 use clap::Args;
 
-use super::run::{LoadArgs, run_single};
+use super::single::{LoadArgs, run_cases};
+use super::sweep::Sweep;
 use super::workloads::{LongArgs, LongRun, execute, shards};
-use crate::harness::workload::{MixedLoad, ProduceWorkload, Workload};
+use crate::harness::workload::{Case, MixedLoad, ProduceWorkload, Workload};
 
 const SOAK_S: f64 = 900.0;
 /// The default space for each shard. At a low rate it is less, so that retention is reached.
@@ -18,48 +21,40 @@ pub struct SoakArgs {
     pub(super) load: LoadArgs<ProduceWorkload>,
 }
 
-pub fn main(SoakArgs { long, load }: &SoakArgs) -> Result<(), String> {
-    let workload = load.workload.clone();
+pub fn main(flags: &SoakArgs, sweep: &Sweep) -> Result<ExitCode, String> {
+    let LoadArgs { workload, set } = &flags.load;
     if workload.target.tokio_uring || !workload.by.is_default() || workload.logins.is_some() {
-        if long.dry_run || long.space.is_some() || long.p99.is_some() {
+        if flags.long != LongArgs::default() || !sweep.is_single() {
             return Err(
-                "--space, --p99 and --dry-run do not work with --by, --logins or --tokio-uring"
+                "with --by, --logins or --tokio-uring a soak takes only the flags of one `produce`"
                     .into(),
             );
         }
         note!("note       this soak has no consumers and no retention: it runs as 'produce'");
-        let (limits, common) = (load.limits.clone(), load.common.clone());
-        let seconds = long.duration.or(load.seconds).or(Some(SOAK_S));
-        let load = LoadArgs { workload, seconds, rounds: load.rounds, limits, common };
-        return run_single("soak", &load, Workload::Produce);
+        let cases = vec![Case::new("soak", Workload::Produce(workload.clone()))];
+        return run_cases("soak", "", cases, set, Some(SOAK_S));
     }
-    execute(&long_run(long, load)?, long, &load.limits, &load.common)
+    execute(sweep, &flags.long, set, |_, own| long_run(own, sweep.variants.len()))
 }
 
-pub(super) fn long_run(
-    long: &LongArgs,
-    load: &LoadArgs<ProduceWorkload>,
-) -> Result<LongRun, String> {
-    let seconds = long.duration.or(load.seconds).unwrap_or(SOAK_S);
-    let mut workload = load.workload.clone();
-    let space = SOAK_SPACE * u64::from(shards(&load.common).min(workload.partitions));
+/// One of `runs` soaks that share the disk.
+pub(super) fn long_run(flags: &SoakArgs, runs: usize) -> Result<LongRun, String> {
+    let SoakArgs { long, load: LoadArgs { workload, set } } = flags;
+    let (seconds, mut workload) = (set.time.seconds.unwrap_or(SOAK_S), workload.clone());
+    let load = &workload.load;
+    let space = SOAK_SPACE * u64::from(shards(&set.common).min(load.partitions));
     // Compaction may remove a record before it is read, so there is nothing to check.
-    let is_compacted = workload.target.is_compacted();
     workload.mixed = Some(MixedLoad {
-        subscriptions: usize::from(!is_compacted),
-        consumers: workload.partitions.min(workload.shape.connections) as usize,
-        warm_up_s: load.limits.span(seconds).warm_up,
+        subscriptions: usize::from(!workload.target.is_compacted()),
+        consumers: load.partitions.min(load.shape.connections) as usize,
+        warm_up_s: set.limits.span(seconds).warm_up,
+        is_cold: true,
         ..MixedLoad::default()
     });
-    let mut run = LongRun {
-        name: "soak".into(),
-        workload,
-        seconds,
-        rounds: load.rounds,
-        space: 0,
-        changes: Vec::new(),
-    };
+    let (rounds, changes) = (set.time.rounds.unwrap_or(1), Vec::new());
+    let mut run = LongRun { name: "soak".into(), workload, seconds, rounds, space: 0, changes };
+    run.set_backlog(long)?;
     let usual = run.planned_bytes().map_or(space, |bytes| space.min(bytes / 4));
-    run.bound_space(long.space, usual, &load.common)?;
+    run.bound_space(long.space, usual, &set.common, runs)?;
     Ok(run)
 }

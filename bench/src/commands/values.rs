@@ -3,20 +3,27 @@
 
 use std::cmp::Ordering;
 
-use crate::harness::workload::Case;
-use crate::metrics::row::Bottleneck;
+use crate::harness::workload::{Case, Load, Parameter, Workload};
+use crate::load::library::RECORDS_BYTES;
+use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::output::verbose::cases;
-use crate::report::data::{CPU_TIME, DataTable, Estimate, Quantity, Subject};
+use crate::report::data::{AMPLIFICATION, CPU_TIME, DataTable, Estimate, Quantity, Subject};
 use crate::report::ratio::{Ratio, noun, unit};
 use crate::report::{Bar, BarChart, ChartLine, LineChart, Sentence, TableCell};
-use crate::text::precise;
+use crate::text::{precise, rounded};
+use crate::trials::Trial;
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
+use crate::units::{parse_bytes, parse_linger};
 
 /// Maximum rows that a sentence about missing results names.
 const NAMES_MAX: usize = 3;
-const WITH_WRITE_BACK: Quantity = Quantity { metric: "throughput with write-back", unit: "MB/s" };
 
+const RECORD_RATE: Quantity = Quantity { metric: "records", unit: "rec/s" };
+pub const STORED: Quantity = Quantity { metric: "stored", unit: "MB/s" };
+const BATCH_RECORDS: Quantity = Quantity { metric: "batch size", unit: "records" };
+
+pub const TOO_FEW_FOR_P99: &str = "A p99 needs 10,000 records.";
 pub const INCONCLUSIVE_LEGEND: &str = "'?': inconclusive.";
 /// Explains how the values of a table and their confidence intervals were computed.
 pub const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
@@ -31,7 +38,9 @@ pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
     let value = match metric {
         Metric::P50 => percentile(0.5),
         Metric::P99 => percentile(0.99),
-        Metric::Throughput => trials.median(case, |row| Some(row.accepted.bytes_per_s / 1e6)),
+        Metric::Throughput | Metric::AckRate => {
+            trials.median(case, |row| Some(metric.of(row)? / 1e6))
+        }
         _ => trials.median(case, |row| metric.of(row)),
     };
     value.filter(|value| *value > 0.0)
@@ -40,7 +49,13 @@ pub fn value(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<f64> {
 /// [`value`], with the range of the single trials.
 pub fn estimate(trials: TrialSet<'_>, case: &Case, metric: Metric) -> Option<Estimate> {
     let each = trials.valid(case).into_iter().map(|trial| TrialSet(std::slice::from_ref(trial)));
-    let each = each.filter_map(|one| value(one, case, metric));
+    // A single trial may have too few records for a percentile that all together have.
+    let each = each.filter_map(|one| match metric {
+        Metric::P50 => Some(one.latencies(case).percentile_ms(0.5)),
+        Metric::P99 => Some(one.latencies(case).percentile_ms(0.99)),
+        _ => value(one, case, metric),
+    });
+    let each = each.filter(|value| *value > 0.0);
     Some(Estimate::new(value(trials, case, metric)?, each))
 }
 
@@ -59,18 +74,85 @@ pub fn data(trials: TrialSet<'_>) -> DataTable {
             .unwrap_or(Ordering::Equal)
     });
     for case in cases {
-        let subject = Subject::new(&case.name, case.workload.rate());
+        let parameters =
+            case.parameters().iter().filter(|it| it.name != "rate").map(column).collect();
+        let subject = Subject { parameters, ..Subject::new(&case.name, case.workload.rate()) };
         for metric in [Throughput, P50, P99, Cpu, CatchingUp, FirstAck, FirstRecord] {
             data.add(&subject, quantity(metric), estimate(trials, case, metric));
         }
-        let sustained = trials.valid(case).into_iter().filter_map(|trial| trial.row.sustained);
-        data.add(
-            &subject,
-            WITH_WRITE_BACK,
-            Estimate::median(sustained.map(|it| it.bytes_per_s / 1e6)),
-        );
+        let of = |value: &dyn Fn(&TrialRow) -> Option<f64>| {
+            Estimate::median(trials.valid(case).iter().filter_map(|it| value(&it.row)))
+        };
+        data.add(&subject, RECORD_RATE, of(&|row| Some(row.sustained().records_per_s)));
+        if matches!(case.workload, Workload::Produce(_)) {
+            data.add(&subject, STORED, of(&stored));
+            data.add(&subject, BATCH_RECORDS, of(&|row| batch_records(case, row)));
+            data.add(&subject, AMPLIFICATION, of(&amplification));
+        }
     }
     data
+}
+
+/// A parameter as a column of `data.csv`: a size in bytes, and a linger in milliseconds.
+fn column(Parameter { name, value }: &Parameter) -> (String, String) {
+    let ms = |time: std::time::Duration| (time.as_micros() as f64 / 1e3).to_string();
+    let number = match name.as_str() {
+        "linger" => parse_linger(value).map(ms),
+        _ if value.ends_with('B') || value.ends_with("B/s") => {
+            parse_bytes(value.trim_end_matches("/s")).map(|bytes| bytes.to_string())
+        }
+        _ => Ok(value.clone()),
+    };
+    (name.clone(), number.unwrap_or(value.clone()))
+}
+
+/// The MB/s of the batches as the server stores them.
+pub fn stored(row: &TrialRow) -> Option<f64> {
+    let served = row.served.filter(|it| it.records > 0 && it.bytes > 0);
+    let served = served.map(|it| it.bytes as f64 / it.records as f64);
+    let each = served.unwrap_or(row.bytes as f64 / row.records.max(1) as f64);
+    Some(row.sustained().records_per_s * each / 1e6)
+}
+
+pub fn amplification(row: &TrialRow) -> Option<f64> {
+    row.write_amplification.filter(|times| *times > 0.0 && !row.has_other_writers())
+}
+
+/// The mean records of a batch, if each of the row's requests was one.
+fn batch_records(case: &Case, row: &TrialRow) -> Option<f64> {
+    let Workload::Produce(own) = &case.workload else { return None };
+    let is_one = own.by.is_default() && !(own.target.kafka.is_some() && own.load.spreads_keys());
+    is_one.then(|| row.records as f64 / row.requests.max(1) as f64)
+}
+
+/// Says which load an answer is about, and what the server has stored of it in these trials.
+pub fn load_text(load: &Load, trials: &[&Trial]) -> String {
+    let median = |of: &dyn Fn(&Trial) -> Option<f64>| {
+        Some(Estimate::median(trials.iter().filter_map(|it| of(it)))?.value)
+    };
+    let is_library =
+        |it: &&Trial| matches!(&it.case.workload, Workload::Produce(own) if !own.by.is_default());
+    let mut text = match trials.iter().any(is_library) {
+        true => format!("Load: {}, as the client library batches them", load.records.describe()),
+        false => format!("Load: {}", load.describe()),
+    };
+    if let Some(mb_per_s) = median(&|it| stored(&it.row)) {
+        text += &format!("; {} MB/s stored", precise(mb_per_s));
+    }
+    let has_codec = load.records.codec != "none";
+    let times = median(&|it| Some(it.row.throughput() / 1e6 / stored(&it.row)?));
+    if let Some(times) = times.filter(|_| has_codec) {
+        text += &format!(", compressed {} to 1", rounded(times));
+    }
+    let batch = median(&|it| batch_records(&it.case, &it.row));
+    if let Some(records) = batch.filter(|_| load.linger.is_some() || load.spreads_keys()) {
+        text += &format!(", {} records a batch", rounded(records));
+    }
+    let file = load.records.payload_file.as_ref().filter(|_| has_codec);
+    match file.and_then(|file| file.caveat(RECORDS_BYTES)) {
+        Some(caveat) => format!("{text}. Mind the payload file, because {caveat}."),
+        None => text + ".",
+    }
 }
 
 /// A cell of a table, with a dash for a missing value.

@@ -11,7 +11,7 @@ use ringlog_wire::types::Handle;
 use super::flows;
 use super::workload::{
     BackgroundLoad, Case, CeilingLoop, CeilingWorkload, ConnectionArgs, EndToEndWorkload,
-    FetchWorkload, ProduceWorkload, RemoteWorkload, RestartWorkload, Workload,
+    FetchWorkload, Load, ProduceWorkload, RemoteWorkload, RestartWorkload, Workload,
 };
 use crate::ceiling::direct::{BlockState, WriteShape};
 use crate::ceiling::fetch::{FetchMethod, ServedFile};
@@ -30,9 +30,8 @@ use crate::load::batches::{self, BatchSet};
 use crate::load::frames::ProduceFrames;
 use crate::load::library::{LibraryPlan, ProducerKind};
 use crate::load::mixed::plan::Reading;
-use crate::load::open_loop::{Arrivals, OpenLoopPlan};
 use crate::load::records::RecordSpec;
-use crate::load::threads::{ThreadShare, in_parallel};
+use crate::load::threads::in_parallel;
 use crate::load::transactions::TransactionPlan;
 use crate::machine::schedstat::shard_cpus;
 use crate::metrics::row::{DataPath, RawMetrics, RowKind, RowLabel};
@@ -57,7 +56,7 @@ pub fn label(case: &Case, block: u32, loss: Option<Loss>) -> RowLabel {
         _ => (RowKind::Server, DataPath::Served),
     };
     let target = case.workload.target().map(|target| target.describe()).unwrap_or_default();
-    let setup = format!("{}; {target}", case.workload.load());
+    let setup = format!("{}; {target}", case.workload.describe());
     let name = match case.workload.rate() {
         Some(rate) => format!("{} {rate}", case.name),
         None => case.name.clone(),
@@ -70,10 +69,10 @@ pub enum Fixture {
     Produce(Box<ProduceDriver>),
     Fetch(FetchDriver),
     EndToEnd(Box<EndToEndDriver>),
-    Remote(RemoteDriver),
+    Remote(Box<RemoteDriver>),
     /// These two keep nothing: each of their trials sets up everything.
-    Restart(RestartWorkload),
-    Ceiling(CeilingWorkload),
+    Restart(Box<RestartWorkload>),
+    Ceiling(Box<CeilingWorkload>),
 }
 
 /// The properties of a backlog. Workloads with equal ones share it.
@@ -82,14 +81,13 @@ struct BacklogSpec {
     bytes: u64,
     partitions: u32,
     is_appended: bool,
-    /// The records of each batch; `None` for batches of 64 KiB.
-    batch: Option<RecordSpec>,
+    /// The records of each batch.
+    batch: RecordSpec,
 }
 
-impl From<&FetchWorkload> for BacklogSpec {
-    fn from(row: &FetchWorkload) -> Self {
-        let batch = row.replies.as_ref().map(|replies| replies.batch.clone());
-        Self { bytes: row.log, partitions: row.partitions, is_appended: false, batch }
+impl BacklogSpec {
+    fn of(load: &Load, bytes: u64, is_appended: bool) -> Self {
+        Self { bytes, partitions: load.partitions, is_appended, batch: load.log_batch() }
     }
 }
 
@@ -145,11 +143,11 @@ impl FixturePool {
     /// Closes a fixture, and keeps its topic for reuse.
     pub fn take_back(&mut self, workload: &Workload, fixture: Fixture) {
         if let (
-            Workload::Produce(ProduceWorkload { target, partitions, .. }),
+            Workload::Produce(ProduceWorkload { target, load, .. }),
             Fixture::Produce(appends),
         ) = (workload, fixture)
         {
-            self.free.push((target.clone(), *partitions, appends.close()));
+            self.free.push((target.clone(), load.partitions, appends.close()));
         }
     }
 
@@ -197,66 +195,13 @@ impl FixturePool {
         ctx: &TrialContext<'_>,
         workload: &Workload,
         warm_up: Duration,
-        seed: u64,
     ) -> io::Result<Fixture> {
         Ok(match workload {
-            Workload::Produce(ProduceWorkload {
-                records,
-                target,
-                rate,
-                poisson,
-                shape,
-                partitions,
-                by,
-                logins,
-                transactions,
-                mixed: None,
-            }) => {
-                let load = match rate {
-                    _ if let Some(load) = *transactions => {
-                        ProduceMode::Transactions(Box::new(TransactionPlan {
-                            load,
-                            records: records.clone(),
-                            producers: shape.connections,
-                            partitions: *partitions,
-                            cpu: ctx.client_cpu,
-                        }))
-                    }
-                    None if *by == ProducerKind::Frames => ProduceMode::ClosedLoop((*shape).into()),
-                    None => ProduceMode::Library(Box::new(LibraryPlan {
-                        sender: *by,
-                        partitions: *partitions,
-                        records: records.clone(),
-                        cpu: ctx.client_cpu,
-                    })),
-                    Some(rate) => {
-                        let plan = OpenLoopPlan {
-                            connections: shape.connections as usize,
-                            records_per_second: *rate,
-                            arrivals: if *poisson {
-                                Arrivals::Poisson(seed)
-                            } else {
-                                Arrivals::Constant
-                            },
-                            cpu: ctx.client_cpu,
-                            share: ThreadShare::ALL,
-                        };
-                        ProduceMode::OpenLoop(plan, warm_up)
-                    }
-                };
-                let topic = self.topic(target, *partitions, &batches::from_spec(records)?)?;
-                let server = self.servers.of(target)?;
-                let appends = ProduceDriver::new(server, topic, target, load, *logins);
-                Fixture::Produce(Box::new(appends))
-            }
-            Workload::Produce(row @ ProduceWorkload { mixed: Some(load), target, .. }) => {
-                let first = self.topic(target, row.partitions, &flows::sample(&row.records)?)?;
-                let server = self.servers.of(target)?;
-                Fixture::Produce(Box::new(flows::sustained(server, first, row, load)?))
-            }
+            Workload::Produce(row) => Fixture::Produce(Box::new(self.produce(ctx, row, warm_up)?)),
             Workload::Fetch(row) if row.as_group => {
-                let backlog = self.log(ctx, &row.target, row.into())?;
-                let reader = flows::reader(&backlog, row.connections as usize, u64::MAX);
+                let backlog =
+                    self.log(ctx, &row.target, BacklogSpec::of(&row.load, row.log, false))?;
+                let reader = flows::reader(&backlog, row.load.shape.connections as usize, u64::MAX);
                 let driver = EndToEndDriver {
                     server: self.servers.of(&row.target)?,
                     live: FlowPlan { reading: Reading::of(row.timed, row.cold), ..reader },
@@ -269,22 +214,60 @@ impl FixturePool {
                 Fixture::EndToEnd(Box::new(driver))
             }
             Workload::Fetch(row) => Fixture::Fetch(self.fetch(ctx, row)?),
-            Workload::Remote(row) => Fixture::Remote(self.remote(ctx, row)?),
+            Workload::Remote(row) => Fixture::Remote(Box::new(self.remote(ctx, row)?)),
             Workload::Endtoend(row) => Fixture::EndToEnd(Box::new(self.endtoend(ctx, row)?)),
-            Workload::Restart(restart) => Fixture::Restart(restart.clone()),
-            Workload::Ceiling(ceiling) => Fixture::Ceiling(ceiling.clone()),
+            Workload::Restart(restart) => Fixture::Restart(Box::new(restart.clone())),
+            Workload::Ceiling(ceiling) => Fixture::Ceiling(Box::new(ceiling.clone())),
         })
     }
 
+    /// A closed loop replays prebuilt requests, which costs the client least, unless keys divide
+    /// each of them among partitions.
+    fn produce(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        row: &ProduceWorkload,
+        warm_up: Duration,
+    ) -> io::Result<ProduceDriver> {
+        let ProduceWorkload { load, target, by, .. } = row;
+        let (records, partitions, cpu) = (load.records.clone(), load.partitions, ctx.client_cpu);
+        let is_prebuilt = load.rate.is_none() && !load.spreads_keys() && row.mixed.is_none();
+        let batches =
+            if is_prebuilt { batches::from_spec(&records)? } else { flows::unused_batches() };
+        let (topic, server) = (self.topic(target, partitions, &batches)?, self.servers.of(target)?);
+        let mode = match (&row.mixed, row.transactions) {
+            (Some(mixed), _) => flows::sustained(server.clone(), &topic, row, mixed)?,
+            (_, Some(own)) => {
+                let producers = load.shape.connections;
+                ProduceMode::Transactions(Box::new(TransactionPlan {
+                    load: own,
+                    records,
+                    producers,
+                    partitions,
+                    cpu,
+                }))
+            }
+            _ if *by != ProducerKind::Frames => ProduceMode::Library(Box::new(LibraryPlan {
+                sender: *by,
+                partitions,
+                records,
+                cpu,
+            })),
+            _ if is_prebuilt => ProduceMode::ClosedLoop(load.shape.into()),
+            _ => ProduceMode::Producers(Rc::new(load.production(None)?), warm_up),
+        };
+        Ok(ProduceDriver::new(server, topic, target, mode, row.logins))
+    }
+
     fn fetch(&mut self, ctx: &TrialContext<'_>, row: &FetchWorkload) -> io::Result<FetchDriver> {
-        let FetchWorkload { target, cold, connections, replies, seeks, .. } = row;
-        let backlog = self.log(ctx, target, row.into())?;
+        let FetchWorkload { load, target, cold, seeks, .. } = row;
+        let backlog = self.log(ctx, target, BacklogSpec::of(load, row.log, false))?;
         Ok(FetchDriver {
             server: self.servers.of(target)?,
             backlog,
             is_cold: *cold,
-            readers: *connections as usize,
-            window: replies.as_ref().map(|replies| replies.window as usize),
+            readers: load.shape.connections as usize,
+            window: row.by_batch.then_some(load.shape.window as usize),
             seeks: *seeks,
             is_timed: row.timed,
         })
@@ -292,7 +275,7 @@ impl FixturePool {
 
     /// Remote workloads share their logs, and the first that needs one writes it.
     fn remote(&mut self, ctx: &TrialContext<'_>, row: &RemoteWorkload) -> io::Result<RemoteDriver> {
-        let RemoteWorkload { records, target, bucket, log, load } = row;
+        let RemoteWorkload { live, target, bucket, log, load } = row;
         let at = usize::from(load.appends_to_log());
         let log = match self.tiered[at].clone() {
             Some(log) => log,
@@ -306,7 +289,7 @@ impl FixturePool {
                     .clone()
             }
         };
-        Ok(RemoteDriver { log, load: *load, live: records.clone() })
+        Ok(RemoteDriver { log, load: *load, live: live.production(None)? })
     }
 
     fn endtoend(
@@ -320,9 +303,8 @@ impl FixturePool {
         }
         // Live records are appended to a lagging consumer's log, so readers that expect a fixed log
         // cannot share it.
-        let (partitions, is_appended) = (row.partitions.unwrap_or(1), behind.is_some());
-        let old = BacklogSpec { bytes: *log, partitions, is_appended, batch: None };
-        let reads_old = is_appended || beside.reads();
+        let old = BacklogSpec::of(&row.load, *log, behind.is_some());
+        let reads_old = old.is_appended || beside.reads();
         let backlog = reads_old.then(|| self.log(ctx, target, old)).transpose()?;
         let is_crowded = *beside == BackgroundLoad::Partitions;
         let crowd = is_crowded.then(|| self.crowd(ctx, target, crowd.unwrap_or(CROWD)));
@@ -360,10 +342,7 @@ impl FixturePool {
         if let Some((.., log)) = known {
             return Ok(log.clone());
         }
-        let batches = match &old.batch {
-            Some(records) => batches::from_spec(records)?,
-            None => batches::build(LOG_BATCH_BYTES),
-        };
+        let batches = batches::from_spec(&old.batch)?;
 
         let server = (&*self.servers.of(target)?, old.is_appended.then_some(target));
         let log = Rc::new(Backlog::write(server, ctx, old.bytes, old.partitions, &batches, &[])?);
@@ -382,12 +361,17 @@ impl FixturePool {
             Fixture::Fetch(reads) => reads.run_trial(ctx),
             Fixture::EndToEnd(endtoend) => endtoend.run_trial(ctx),
             Fixture::Remote(remote) => remote.run_trial(ctx),
-            Fixture::Restart(RestartWorkload { target, log }) => {
-                let batches = &batches::build(LOG_BATCH_BYTES);
+            Fixture::Restart(row) => {
+                let RestartWorkload { load, target, log } = &**row;
+                let (batches, partitions) =
+                    (&batches::from_spec(&load.log_batch())?, load.partitions);
                 let name = format!("{DISPOSABLE}killed-{}", self.trials);
                 let data_dirs = &[self.servers.parents(target)[0].join(name)];
                 let target = &self.servers.complete(target);
-                restart(ctx, &RestartPlan { data_dirs, target, batches, log_bytes: *log })
+                restart(
+                    ctx,
+                    &RestartPlan { data_dirs, target, batches, partitions, log_bytes: *log },
+                )
             }
             Fixture::Ceiling(ceiling) => self.run_ceiling(ctx, ceiling),
         }
@@ -398,13 +382,13 @@ impl FixturePool {
         ctx: &TrialContext<'_>,
         ceiling: &CeilingWorkload,
     ) -> io::Result<RawMetrics> {
-        let CeilingWorkload { of, records, shape, partitions, log, cold, depth, slower, .. } =
-            ceiling;
-        let (batches, shape) = (batches::from_spec(records)?, Concurrency::from(*shape));
+        let CeilingWorkload { of, load, log, cold, depth, slower, .. } = ceiling;
+        let records = &load.mean_batch();
+        let (batches, shape) = (batches::from_spec(records)?, Concurrency::from(load.shape));
         let name = format!("{DISPOSABLE}loop-{}", self.trials);
 
         let serve = |ack_after| {
-            let handles: Vec<Handle> = (1..=*partitions).map(Handle).collect();
+            let handles: Vec<Handle> = (1..=load.partitions).map(Handle).collect();
             let frames = ProduceFrames::new(&handles, &batches);
             ceiling::produce::run(ctx, &name, frames, shape, ack_after, *slower)
         };
@@ -417,15 +401,18 @@ impl FixturePool {
             CeilingLoop::Prewritten => {
                 ceiling::append::fdatasync(ctx, &name, &batches.all[0], false)
             }
-            CeilingLoop::Dsync if let Some(rate) = ceiling.rate => {
+            CeilingLoop::Dsync if let Some(rate) = load.rate => {
                 let requests_per_s = rate / batches.records_each as f64;
                 ceiling::paced::group_commit(ctx, &batches, requests_per_s)
             }
-            CeilingLoop::Dsync => {
-                let depth = shape.connections * shape.window;
-                let write_shape =
-                    WriteShape { bytes: batches.bytes_each, depth, blocks: BlockState::Prewritten };
-                ceiling::direct::dsync(&mut jobs, write_shape)
+            CeilingLoop::Dsync | CeilingLoop::AppendDsync => {
+                let blocks = if *of == CeilingLoop::Dsync {
+                    BlockState::Prewritten
+                } else {
+                    BlockState::New(&name)
+                };
+                let (bytes, depth) = (batches.bytes_each, shape.connections * shape.window);
+                ceiling::direct::dsync(&mut jobs, WriteShape { bytes, depth, blocks })
             }
             CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),
             CeilingLoop::Serve => serve(AckAfter::Write),

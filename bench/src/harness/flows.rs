@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::workload::{BackgroundLoad, EndToEndWorkload, LAGS, MixedLoad, ProduceWorkload};
 use crate::drivers::backlog::Backlog;
 use crate::drivers::endtoend::{EndToEndDriver, FlowPlan};
-use crate::drivers::produce::{ProduceDriver, ProduceMode};
+use crate::drivers::produce::ProduceMode;
 use crate::drivers::sustained::SustainedDriver;
 use crate::load::batches::BatchSet;
 use crate::load::closed_loop::ClosedLoopClient;
@@ -57,18 +57,18 @@ pub fn endtoend(
     backlog: Option<Rc<Backlog>>,
     crowd: Option<Rc<BenchTopic>>,
 ) -> io::Result<EndToEndDriver> {
-    let EndToEndWorkload { records, target, rate, beside, pace, behind, .. } = row;
+    let EndToEndWorkload { load, target, beside, pace, behind, .. } = row;
     let consumers = row.readers.unwrap_or(1) as usize;
     let create = |name, partitions, settings| server.create(target, name, partitions, settings);
     let mut live = match backlog.as_ref().zip(*behind) {
         Some((log, bytes)) => reader(log, consumers, bytes),
         None => {
-            let usual = if row.same_shard { server.shard_count()? as u32 } else { 1 };
-            let partitions = create("live", row.partitions.unwrap_or(usual), &[])?;
+            let count = if row.same_shard { server.shard_count()? as u32 } else { load.partitions };
+            let partitions = create("live", count, &[])?;
             FlowPlan { partitions, consumers, ..FlowPlan::default() }
         }
     };
-    live.production = Production::of(records, None, Some(*rate))?;
+    live.production = load.production(None)?;
     // A background producer sends batches of about `bytes` bytes.
     let producer = |partitions: Vec<PartitionAddr>, bytes, key, window| {
         let batches = batches::build(bytes);
@@ -153,47 +153,37 @@ fn keep_one_shard(live: &mut FlowPlan, background: Option<&mut FlowPlan>) -> io:
     Ok(())
 }
 
-/// Batches for the topic of a long run. They are never sent, but those of a codec show how far the
-/// records compress.
-pub fn sample(records: &RecordSpec) -> io::Result<BatchSet> {
-    if records.codec == "none" {
-        Ok(batches::build(CROWD_BYTES))
-    } else {
-        batches::from_spec(records)
-    }
+/// Small batches for the frames of a topic whose producers build their own.
+pub fn unused_batches() -> BatchSet {
+    batches::build(0)
 }
 
 pub fn sustained(
     server: Rc<ServerUnderTest>,
-    first: BenchTopic,
+    first: &BenchTopic,
     row: &ProduceWorkload,
     load: &MixedLoad,
-) -> io::Result<ProduceDriver> {
-    let ProduceWorkload { records, target, partitions, shape, .. } = row;
+) -> io::Result<ProduceMode> {
     let mut topics = vec![first.locations.clone()];
     for _ in 1..load.topics {
-        topics.push(server.create(target, "bench", *partitions, &[])?);
+        topics.push(server.create(&row.target, "bench", row.load.partitions, &[])?);
     }
-    let mut production = Production {
-        producers: shape.connections as usize,
-        has_random_keys: load.has_random_keys,
-        is_poisson: row.poisson,
-        linger: load.linger,
-        // Without a linger, an open loop sends each request when it is due, as `produce` does.
-        window: if row.rate.is_some() && load.linger.is_none() && !load.is_step {
-            1 << 16
-        } else {
-            shape.window as usize
-        },
-        ..Production::of(records, load.values, row.rate)?
-    };
+    let mut production =
+        Production { has_random_keys: load.has_random_keys, ..row.load.production(load.values)? };
+    if load.is_step {
+        production.window = row.load.shape.window as usize;
+    }
     if let Some(file) = &load.value_file {
         let (mut value, len) = (std::fs::read(file)?, production.values[0].len());
         value.resize(len, 0);
         production.values = vec![value];
     }
     let (load, is_used) = (load.clone(), false.into());
-    let driver = SustainedDriver { server: server.clone(), topics, load, production, is_used };
-    let mode = ProduceMode::Sustained(Rc::new(driver));
-    Ok(ProduceDriver::new(server, first, target, mode, None))
+    Ok(ProduceMode::Sustained(Rc::new(SustainedDriver {
+        server,
+        topics,
+        load,
+        production,
+        is_used,
+    })))
 }

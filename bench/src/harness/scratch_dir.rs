@@ -12,11 +12,11 @@ const FREE_SHARE: f64 = 0.7;
 
 /// Runs `body` with a new directory below each of `parents`, and removes these afterwards unless
 /// `keep` is set. From here on, a signal such as Ctrl-C stops the run in an orderly way.
-pub fn in_scratch_dirs(
+pub fn in_scratch_dirs<T>(
     parents: &[PathBuf],
     keep: bool,
-    body: impl FnOnce(&[PathBuf]) -> Result<(), String>,
-) -> Result<(), String> {
+    body: impl FnOnce(&[PathBuf]) -> Result<T, String>,
+) -> Result<T, String> {
     sys::catch_stop_signals().map_err(|error| format!("signals: {error}"))?;
     let create = |parent: &PathBuf| {
         // Only the default directory may be missing here.

@@ -56,8 +56,6 @@ pub struct RunLimits {
 }
 
 pub struct TestbedConfig {
-    /// Seed for Poisson arrivals.
-    pub seed: u64,
     /// Maximum bytes that a trial puts into the page cache.
     pub fill_bytes: u64,
     /// Flags for each server that is started, unless its own flags say otherwise.
@@ -114,8 +112,6 @@ pub struct Testbed {
     fixtures: Vec<(Case, Fixture)>,
     pages: PageReserve,
     watch: StallDetector,
-    /// Seed for Poisson arrivals.
-    seed: u64,
     /// The disk's sync latency right before the current block.
     flush_us: f64,
     /// Cases with a failed trial, and the reason. A case that this machine does not support is not
@@ -126,10 +122,10 @@ pub struct Testbed {
 
 impl Testbed {
     pub fn open(dirs: &[PathBuf], settings: TestbedConfig) -> Result<Self, String> {
-        let TestbedConfig { seed, fill_bytes, server_flags, shared_dirs, threads, .. } = settings;
+        let TestbedConfig { fill_bytes, server_flags, shared_dirs, threads, .. } = settings;
         let device = TestDevice::open(dirs).map_err(at_path(&dirs[0]))?;
         let allowed = sys::allowed_cpus().map_err(|error| error.to_string())?;
-        let topology = Topology::read(&allowed, device.drives.iter().find_map(|drive| drive.node));
+        let topology = Topology::read(&allowed, &device.drives);
         let first = place(&topology, &Demand { shards: 1, clients: 1, ..Demand::default() });
         let watched = [first.shards, first.clients].concat();
         let cores = Cores::choose(&watched);
@@ -152,7 +148,6 @@ impl Testbed {
             fixtures: Vec::new(),
             pages: PageReserve::new(fill_bytes),
             watch: StallDetector::over(&watched, cores.server),
-            seed,
             flush_us: 0.0,
             failed: Vec::new(),
             unsupported: Vec::new(),
@@ -225,7 +220,7 @@ impl Testbed {
 
     /// Describes a case's load as it is run.
     pub fn load_of(&self, case: &Case) -> String {
-        self.fitted(case).0.workload.load()
+        self.fitted(case).0.workload.describe()
     }
 
     /// The workload as it is run: with its shards pinned, and its log within the write limit.
@@ -278,6 +273,10 @@ impl Testbed {
                 let stopped = measured.series.as_ref().map(|series| series.during(&stops));
                 let mut row = TrialRow::new(label, measured, &self.idle);
                 (row.others_core, row.others_written) = (others_core, others_written);
+                if case.workload.counts_own_records() {
+                    let each = case.workload.load().records.mean_bytes();
+                    row.record_bytes = (row.records as f64 * each) as u64;
+                }
                 (row.stalls, row.page_reports) = (Some(Stalls::of(&stops)), page_reports);
                 if matches!(case.workload, Workload::Produce(_)) && row.timeline.is_none() {
                     row.flags.extend(steady_state_flags(&row.slices));
@@ -320,8 +319,8 @@ impl Testbed {
     /// Frees the topic that the same case has at another rate, if it has many partitions.
     fn close_other_rates(&mut self, case: &Case) {
         let without_rate = |case: &Case| match &case.workload {
-            Workload::Produce(it) if it.partitions >= MANY_PARTITIONS => {
-                Some((case.name.clone(), ProduceWorkload { rate: None, ..it.clone() }))
+            Workload::Produce(it) if it.load.partitions >= MANY_PARTITIONS => {
+                Some((case.name.clone(), ProduceWorkload { load: it.load.at(None), ..it.clone() }))
             }
             _ => None,
         };
@@ -364,9 +363,9 @@ impl Testbed {
         let at = match self.fixtures.iter().position(|(other, _)| other == case) {
             Some(at) => at,
             None => {
-                let (warm_up, seed) = (Duration::from_secs_f64(span.warm_up), self.seed);
-                let fixture = limit
-                    .enforce(device, || self.pool.open(&ctx, &case.workload, warm_up, seed))?;
+                let warm_up = Duration::from_secs_f64(span.warm_up);
+                let fixture =
+                    limit.enforce(device, || self.pool.open(&ctx, &case.workload, warm_up))?;
                 self.fixtures.push((case.clone(), fixture));
                 self.fixtures.len() - 1
             }

@@ -45,17 +45,18 @@ impl ThreadArgs {
         let wanted = self.clients.map_or(shards, |clients| clients as usize);
         let is_managed = workload.target().is_none_or(|target| target.is_managed());
         let busy = shards.min(workload.partitions());
+        let connections = workload.load().shape.connections as usize;
         let clients = match workload {
             _ if workload.mixed().is_some() => wanted,
-            Workload::Produce(ProduceWorkload { shape, by, .. }) if by.is_default() => {
-                wanted.min(busy.max(shape.connections as usize))
+            Workload::Produce(ProduceWorkload { by, .. }) if by.is_default() => {
+                wanted.min(busy.max(connections))
             }
-            Workload::Fetch(FetchWorkload { connections: readers, as_group: true, .. })
-            | Workload::Endtoend(EndToEndWorkload { readers: Some(readers), .. }) => {
+            Workload::Fetch(FetchWorkload { as_group: true, .. }) => wanted.min(connections),
+            Workload::Endtoend(EndToEndWorkload { readers: Some(readers), .. }) => {
                 wanted.min(*readers as usize)
             }
-            Workload::Fetch(FetchWorkload { connections, partitions, replies: None, .. }) => {
-                wanted.min(*connections.max(partitions) as usize)
+            Workload::Fetch(FetchWorkload { by_batch: false, .. }) => {
+                wanted.min(connections.max(workload.partitions()))
             }
             Workload::Ceiling(_) => shards,
             _ => 1,
@@ -66,6 +67,7 @@ impl ThreadArgs {
         // This guess stands if the running server's process cannot be seen. A ringlog begins with
         // the first CPUs, so those are left to it.
         let left = shards.min(topology.cores().saturating_sub(clients));
+        let topology = &Topology { interrupt_cpus: Vec::new(), ..topology.clone() };
         let placement = place(topology, &Demand { shards: left, clients, shard_cpus });
         Placement { shards: Vec::new(), ..placement }
     }

@@ -264,22 +264,33 @@ pub fn write_page(
     fs::write(path, html::page(&sheet))
 }
 
-/// Writes the latencies as an HdrHistogram log. Each trial is one interval, and the intervals
-/// follow one another without a gap.
+/// Writes the latencies as an HdrHistogram log. A short trial is one interval, and a long run has
+/// those of its timeline.
 fn write_histograms(trials: &[Trial], mut out: impl Write) -> io::Result<()> {
-    let mut start = Duration::ZERO;
-    let mut intervals = Vec::new();
-    for Trial { row, .. } in trials {
-        let Some(latencies) = row.histogram.clone() else { continue };
-        let length = Duration::from_secs_f64(row.seconds);
-        let tag = row.name.replace([' ', ','], "_");
-        intervals.push(LogInterval {
-            tag: format!("{tag}#{}", row.block),
-            start,
-            length,
-            latencies,
-        });
-        start += length;
+    let began = |trial: &Trial| humantime::parse_rfc3339(&trial.row.began).ok();
+    let (first, mut all) =
+        (trials.iter().filter_map(began).min().unwrap_or(SystemTime::now()), Vec::new());
+    for trial @ Trial { row, .. } in trials {
+        let start = began(trial).and_then(|it| it.duration_since(first).ok()).unwrap_or_default();
+        let name = format!("{}#{}", row.name.replace([' ', ','], "_"), row.block);
+        let Some(timeline) = row.timeline.as_ref().filter(|it| !it.histograms.is_empty()) else {
+            let (tag, length) = (name, Duration::from_secs_f64(row.seconds));
+            all.extend(row.histogram.clone().map(|it| LogInterval {
+                tag,
+                start,
+                length,
+                latencies: it.into(),
+            }));
+            continue;
+        };
+        for own in &timeline.histograms {
+            let period = &timeline.intervals[own.interval];
+            let [from, length] = [period.from_s, period.seconds].map(Duration::from_secs_f64);
+            for (suffix, latencies) in [("", &own.publish), ("_end_to_end", &own.end_to_end)] {
+                let (tag, latencies) = (format!("{name}{suffix}"), latencies.clone());
+                all.push(LogInterval { tag, start: start + from, length, latencies });
+            }
+        }
     }
-    write_log(&mut out, SystemTime::now(), &intervals)
+    write_log(&mut out, first, &all)
 }

@@ -3,6 +3,8 @@
 use crate::report::{ReportTable, RunReport, Sentence, TableRow};
 use crate::text::{COLUMNS, push_wrapped};
 
+/// A longer answer gives up its blank lines.
+const SCREEN_LINES: usize = 24;
 const GAP: usize = 2;
 
 pub fn render(report: &RunReport) -> String {
@@ -32,7 +34,7 @@ pub fn render(report: &RunReport) -> String {
         push_wrapped(&mut out, &report.asked, "  ");
     }
     report.next.iter().for_each(|sentence| push_command(&mut out, sentence));
-    out
+    if out.lines().count() > SCREEN_LINES { out.replace("\n\n", "\n") } else { out }
 }
 
 /// A long command continues after a backslash, so that it can still be copied into a shell.

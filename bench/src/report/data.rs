@@ -64,11 +64,14 @@ pub struct Subject {
     pub rate: Option<f64>,
     /// The lag at which a consumer began, in 10^9 bytes.
     pub lag_gb: Option<f64>,
+    /// The name and the value of each swept parameter but the rate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parameters: Vec<(String, String)>,
 }
 
 impl Subject {
     pub fn new(row: impl Into<String>, rate: Option<f64>) -> Self {
-        Self { row: row.into(), rate, lag_gb: None }
+        Self { row: row.into(), rate, lag_gb: None, parameters: Vec::new() }
     }
 }
 
@@ -130,15 +133,31 @@ impl DataTable {
             .collect()
     }
 
+    /// A sweep has a further column for each of its parameters.
     pub fn csv(&self) -> String {
+        let names = self.0.iter().flat_map(|it| &it.subject.parameters).map(|(name, _)| name);
+        let names: std::collections::BTreeSet<&String> = names.collect();
+        let parameter = |subject: &Subject, name: &String| match subject
+            .parameters
+            .iter()
+            .find(|it| it.0 == *name)
+        {
+            Some((_, value)) if value.parse::<f64>().is_ok_and(f64::is_finite) => {
+                format!(",{value}")
+            }
+            Some((_, value)) => format!(",{}", csv_text(value)),
+            None => ",".to_string(),
+        };
         let number = |value: Option<f64>| value.map_or(String::new(), |it| (it as f32).to_string());
         let line = |DataPoint { subject, metric, unit, estimate }: &DataPoint| {
             let [row, metric, unit] = [&subject.row, metric, unit].map(|text| csv_text(text));
             let [rate, lag] = [subject.rate, subject.lag_gb].map(number);
             let values = [estimate.value, estimate.low, estimate.high].map(|it| number(Some(it)));
-            format!("{row},{rate},{lag},{metric},{unit},{}\n", values.join(","))
+            let more: String = names.iter().map(|name| parameter(subject, name)).collect();
+            format!("{row},{rate},{lag},{metric},{unit},{}{more}\n", values.join(","))
         };
-        let head = "row,rate,lag_gb,metric,unit,value,low,high\n".to_string();
+        let more: String = names.iter().map(|name| format!(",{}", csv_text(name))).collect();
+        let head = format!("row,rate,lag_gb,metric,unit,value,low,high{more}\n");
         [head].into_iter().chain(self.0.iter().map(line)).collect()
     }
 }

@@ -136,6 +136,8 @@ pub struct LineChart {
     /// Title of the y axis: "milliseconds until the ack".
     pub up: String,
     pub scale: AxisScale,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub named: Option<NamedAxis>,
     /// The highest y value that the user accepts.
     pub limit: Option<LimitLine>,
     /// The x value that the user asked about.
@@ -147,6 +149,13 @@ pub struct LineChart {
     pub is_linear: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bands: Vec<ChartBand>,
+}
+
+/// The x axis of [`AxisScale::Named`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct NamedAxis {
+    pub title: String,
+    pub labels: Vec<String>,
 }
 
 /// A span of the time axis: a phase with its name, or a host stall without one.
@@ -173,11 +182,13 @@ pub enum AxisScale {
     Written,
     /// Linear, in 10^9 bytes by which a consumer is behind.
     Lag,
+    /// Linear, with the labels of a [`NamedAxis`] at 1, 2, 3 and so on.
+    Named,
 }
 
 impl AxisScale {
     pub fn is_linear(self) -> bool {
-        matches!(self, Self::Seconds | Self::Written | Self::Lag)
+        matches!(self, Self::Seconds | Self::Written | Self::Lag | Self::Named)
     }
 }
 

@@ -13,6 +13,10 @@ use crate::trials::metric::Metric;
 /// A secondary metric that differs by this factor is shown even if its comparison is inconclusive.
 /// A p99 can be ten times another one and still lack the trials for a confidence interval.
 const NOTABLE: f64 = 1.2;
+/// `--check` accepts ratios within these factors. Two processes of one build can differ by a tenth,
+/// and their p99 by much more.
+pub const TOLERANCE: f64 = 1.15;
+pub const P99_TOLERANCE: f64 = 2.0;
 const BUDGET_MAX_S: f64 = 7200.0;
 
 /// Stands in place of a confidence interval that is too wide to say anything.
@@ -43,7 +47,7 @@ pub fn noun(metric: Metric) -> &'static str {
 
 pub fn unit(metric: Metric) -> &'static str {
     match metric {
-        Metric::Throughput => "MB/s",
+        Metric::Throughput | Metric::AckRate => "MB/s",
         Metric::Cpu => "s/GB",
         Metric::CatchingUp => "s",
         Metric::P50 | Metric::P99 | Metric::FirstAck | Metric::FirstRecord => "ms",
@@ -91,6 +95,14 @@ impl Ratio {
     /// True if the trials show either a difference or that there is none.
     pub fn is_conclusive(&self) -> bool {
         matches!(self.certainty(), Certainty::Sure | Certainty::NoDifference)
+    }
+
+    /// True if the row is conclusively worse, and by more than two runs of one build differ.
+    pub fn is_regression(&self) -> bool {
+        let tolerance = if self.metric == Metric::P99 { P99_TOLERANCE } else { TOLERANCE };
+        self.certainty() == Certainty::Sure
+            && !self.is_better()
+            && self.times().ln().abs() >= tolerance.ln()
     }
 
     /// True if the difference is significant, or too large to omit.

@@ -12,8 +12,11 @@ use crate::stats::tail;
 pub enum Metric {
     P50,
     P99,
+    /// The records' bytes per second, with their write-back.
     Throughput,
-    /// The server's CPU time per byte.
+    /// Stored bytes per second until the last ack, which may be faster than the drive.
+    AckRate,
+    /// The server's CPU time per byte of the records.
     Cpu,
     /// Time that a lagging consumer needs to catch up.
     CatchingUp,
@@ -36,8 +39,9 @@ impl Metric {
                 Some(latencies.percentile_ms(0.5) * 1e3)
             }),
             Self::P99 => row.latency.p99_us,
-            Self::Throughput => Some(row.accepted.bytes_per_s),
-            Self::Cpu => row.cpu_s_per_gb.server,
+            Self::Throughput => Some(row.throughput()),
+            Self::AckRate => Some(row.rate()),
+            Self::Cpu => row.cpu_s_per_gb.server.map(|seconds| seconds / row.record_share()),
             Self::CatchingUp => row.caught_up_s,
             Self::FirstAck => row.restart.map(|restart| restart.first_produce_ms),
             Self::FirstRecord => row.first_record_ms,
@@ -51,6 +55,7 @@ impl Metric {
             Self::P50 => "p50",
             Self::P99 => "p99",
             Self::Throughput => "throughput",
+            Self::AckRate => "ack rate",
             Self::Cpu => "CPU a GB",
             Self::CatchingUp => "time to catch up",
             Self::FirstAck => "time to the first ack",
@@ -59,7 +64,7 @@ impl Metric {
     }
 
     pub fn less_is_better(self) -> bool {
-        self != Self::Throughput
+        !matches!(self, Self::Throughput | Self::AckRate)
     }
 
     /// The level of the confidence interval on which a comparison by this metric rests.
@@ -73,7 +78,7 @@ impl Metric {
     /// The metrics by which cases with this workload are compared, the most important one first.
     pub fn of_workload(workload: &Workload) -> Vec<Self> {
         match workload {
-            Workload::Produce(produce) if produce.rate.is_some() => {
+            Workload::Produce(produce) if produce.load.rate.is_some() => {
                 vec![Self::P50, Self::P99, Self::Cpu]
             }
             Workload::Produce(_) | Workload::Fetch(_) => vec![Self::Throughput, Self::Cpu],

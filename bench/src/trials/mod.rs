@@ -22,6 +22,9 @@ const BEHIND_P50_MAX: f64 = 1.5;
 /// itself a sign of overload.
 const OVERLOAD_SHARE: f64 = 0.2;
 
+/// A longer queue is still no overload if it has grown by at most this fraction of the due records.
+const GROWTH_SHARE_MAX: f64 = BEHIND_SHARE_MAX / 4.0;
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Trial {
     pub case: Case,
@@ -41,7 +44,10 @@ impl Trial {
         let offered_s = self.row.seconds.min(self.row.records as f64 / open.offered);
         let slow = (p50_s * BEHIND_P50_MAX).min(offered_s * OVERLOAD_SHARE);
         let seconds = (offered_s * BEHIND_SHARE_MAX).max(slow);
-        (open.behind as f64) < open.offered * seconds && !self.row.outruns_drive()
+        let is_short = (open.behind as f64) < open.offered * seconds;
+        let growth_max = open.offered * offered_s * GROWTH_SHARE_MAX + 1.0;
+        let is_steady = open.growth.is_some_and(|records| records as f64 <= growth_max);
+        (is_short || is_steady) && !self.row.outruns_drive()
     }
 }
 
@@ -67,7 +73,7 @@ mod tests {
         (0..10_000).for_each(|_| latencies.record(Duration::from_millis(latency_ms)));
         let accepted = MachineUsage { wall: Duration::from_secs(1), ..MachineUsage::default() };
         let (lag, warm_up) = (LatencyPercentiles::default(), LatencyPercentiles::default());
-        let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, lag, warm_up });
+        let open = Some(OpenLoopMetrics { offered: 10_000.0, behind, growth: None, lag, warm_up });
         let measured =
             RawMetrics { records: 10_000, latencies, accepted, open, ..RawMetrics::default() };
         let label = RowLabel::sample("a", RowKind::Server, 1);
@@ -84,6 +90,12 @@ mod tests {
         let mut drained_long = trial(900, 4100);
         drained_long.row.seconds = 3.0;
         assert!(!drained_long.kept_up(), "the time to drain is no allowance");
+        let grown = |records| {
+            let mut slow = trial(125, 2400);
+            slow.row.open.as_mut().unwrap().growth = Some(records);
+            slow.kept_up()
+        };
+        assert!(grown(20) && !grown(600), "a commit every 250 ms leaves a long queue at times");
         assert!(trial(1, 150).kept_up() && !trial(1, 250).kept_up());
     }
 }

@@ -60,11 +60,8 @@ fn codecs_shows_both_sides_cpu_time_and_the_stored_bytes_of_events_or_of_a_file(
     let [none, compressed @ ..] = stored(&own);
     assert!(none > 1000.0 && compressed.iter().all(|bytes| *bytes < 100.0), "{compressed:?}");
     let text = String::from_utf8(bench(dir.path(), &[&words[..], &own].concat()).stdout).unwrap();
-    assert!(text.replace('\n', " ").contains("compresses too well"), "{text}");
+    assert!(text.replace("\n  ", " ").contains("compresses too well"), "{text}");
     assert!(["client, ns", "server, ns", "stored, B"].iter().all(|it| text.contains(it)), "{text}");
-    for (name, why) in [("tailing", "takes no --payload-file"), ("fetch-paths", "no row of")] {
-        assert!(stderr(&bench(dir.path(), &[&["run", name], &own[..]].concat())).contains(why));
-    }
     fs::write(&file, "one\rtwo\r").unwrap();
     let refusal = stderr(&bench(dir.path(), &[&["run", "--list"], &own[..]].concat()));
     assert!(refusal.contains("its lines end in CR alone"), "{refusal}");
@@ -103,14 +100,15 @@ fn flush_compares_policies_and_answers() {
         let report = json(&run(&["--json", "--out", out.to_str().unwrap()]));
         times += 1;
         let answer = report["answer"].as_str().unwrap();
-        if times == 4 || answer.contains("Use 'g': 500 records/s") {
+        if times == 4 || answer.contains("Use 'g' with buffered I/O") {
             break (report, out);
         }
     };
     let rows = report["rows"].as_array().unwrap();
     let open: Vec<&Value> = rows.iter().filter(|row| row["row"]["open"].is_object()).collect();
-    // Two policies have two rates and another load in two rounds, and one of them is held.
-    assert_eq!(open.len(), 2 * 3 * 2 + 1);
+    // In each of two rounds both policies have two rates, and the safe one has another load. One of
+    // these is held.
+    assert_eq!(open.len(), (2 * 2 + 1) * 2 + 1);
     for row in open.iter().map(|row| &row["row"]) {
         assert!(row["latency"]["n"].as_u64().unwrap() >= 100, "{row}");
         assert!(row["slices"].is_array() && row["timeline"].is_object(), "{row}");
@@ -120,7 +118,7 @@ fn flush_compares_policies_and_answers() {
     let killed = rows.iter().filter(|row| row["row"]["restart"]["first_produce_ms"].is_number());
     assert_eq!(killed.count(), 2 * 2);
     let answer = report["answer"].as_str().unwrap();
-    assert!(answer.contains("Use 'g': 500 records/s"), "{answer}");
+    assert!(answer.contains("Use 'g' with buffered I/O"), "{answer}");
     assert_eq!(report["details"]["answer"]["policy"], "g");
     let page = fs::read_to_string(out.join("report.html")).unwrap();
     assert!(!page.contains("<!--") && !page.contains("/*colors*/"), "{page}");
@@ -170,15 +168,15 @@ fn every_single_load_runs_and_tells_what_it_is_about() {
 /// Checks that a compressed load names its payload and its codec, and says that its bytes are those
 /// on the wire.
 #[test]
-fn compressed_payloads_say_what_went_over_the_wire() {
+fn compressed_payloads_say_what_was_stored() {
     let dir = folder();
     let words =
         ["produce", "--seconds", "0.2", "--codec", "zstd", "--compressible", "50", "--json"];
     let report = json(&bench(dir.path(), &words));
-    let flags = report["rows"][0]["row"]["flags"].to_string();
-    assert!(flags.contains("on the wire"), "{flags}");
+    let asked = report["verdict"]["asked"].as_str().unwrap();
+    assert!(asked.contains("MB/s stored, compressed 1."), "{asked}");
     let setup = report["rows"][0]["row"]["setup"].to_string();
-    assert!(setup.contains("50 % repeated bytes, codec zstd"), "{setup}");
+    assert!(setup.contains("50 % of them repeated, zstd"), "{setup}");
 }
 
 const QUESTION: &str = r#"

@@ -33,26 +33,27 @@ fn a_limit_that_no_policy_meets_is_said_and_fails_the_check() {
     assert!(text.contains("over 4 partitions") && text.contains("What to change"), "{text}");
     let entries = report["verdict"]["table"]["entries"].as_array().unwrap();
     assert!(entries.iter().all(|entry| entry["is_best"] == false), "{entries:?}");
-    assert_eq!(entries[0]["name"], "group (journal)");
-    assert_eq!(entries[1]["name"], "group (fdatasync)");
+    assert_eq!(entries[0]["name"], "group");
+    assert_eq!(entries[1]["name"], "group (direct)");
+    assert_eq!(entries[2]["name"], "group (fdatasync)");
 
     let answer = &report["details"]["answer"];
     assert!(answer["policy"].is_null() && answer["nearest"].is_string(), "{answer}");
     let candidates = answer["candidates"].as_array().unwrap();
-    for name in ["group", "group (fdatasync)", "each", "dsync"] {
+    for name in ["group", "group (fdatasync)", "each", "dsync (direct)"] {
         let candidate = candidates.iter().find(|it| it["arm"] == name).expect(name);
         assert!(candidate["syncs_per_s"].as_f64().unwrap() > 0.0, "{candidate}");
         assert!(candidate["sync_wait_p99_ms"].as_f64().unwrap() > 0.0, "{candidate}");
         assert!(candidate["max_rate"].is_null(), "{candidate}");
     }
     let counts = |name| &candidates.iter().find(|it| it["arm"] == name).unwrap()["write_path"];
-    let (each, dsync) = (counts("each"), counts("dsync"));
+    let (each, dsync) = (counts("each"), counts("dsync (direct)"));
     assert!(each["syncs_fdatasync"].as_u64() >= each["appends_in_place"].as_u64(), "{each}");
     assert!(dsync["appends_dsync"].as_u64() > Some(0) && each["appends_dsync"] == 0, "{dsync}");
     for trial in report["rows"].as_array().unwrap() {
         let row = &trial["row"];
         if row["served"]["journal_commits"].as_u64() > Some(0) {
-            assert_eq!(trial["case"]["name"], "group");
+            assert!(["group", "group (direct)"].map(Value::from).contains(&trial["case"]["name"]));
             assert!(row["drained"].is_object(), "the segments' write-back counts too: {row}");
         }
     }
@@ -117,7 +118,10 @@ fn a_small_write_limit_goes_to_the_users_rate_and_not_to_the_peaks() {
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(text.contains("Use 'group': 200 records/s over 1 partition"), "{text}");
+    assert!(
+        text.contains("Use 'group' with buffered I/O") && text.contains("Load: 200 records/s"),
+        "{text}"
+    );
     assert!(!text.contains("ended early") && !text.contains("unconfirmed"), "{text}");
     assert!(!text.contains("had slowed down"), "{text}");
 }

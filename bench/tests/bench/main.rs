@@ -1,11 +1,13 @@
 //! `ringlog-bench` as people run it, with loads so small that the results mean nothing.
 
 mod answers;
+mod checks;
 mod cores;
 mod drives;
 mod experiments;
 mod flush;
 mod kafka;
+mod load;
 #[path = "../../../tests/support/needs.rs"]
 mod needs;
 mod neighbours;

@@ -30,7 +30,10 @@ fn the_list_has_every_released_question_with_and_without_verbose() {
         let output = Command::new(PROGRAM).args(line.split(' ')).output().unwrap();
         let list = String::from_utf8(output.stdout).unwrap();
         for name in released.split(' ') {
-            assert!(list.lines().any(|row| row.starts_with(name)), "{line} lacks {name}: {list}");
+            assert!(
+                list.split([' ', ',', '.', '\n']).any(|word| word == name),
+                "{line} lacks {name}: {list}"
+            );
         }
     }
 }

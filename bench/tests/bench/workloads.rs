@@ -363,14 +363,14 @@ fn a_workload_file_is_understood_or_refused_with_its_reason() {
         (output.status.success(), said(&output))
     };
     for (from, to, flags, is_fine, part) in [
-        ("", "", " --rate 50", true, "the rate is 50/s in place of 4,000/s"),
+        ("", "", " --rate 50", true, "Changed: --rate 50."),
         ("name:", "fork: [1, 2]\nname:", "", true, "unknown key \"fork\""),
         ("name:", "payloadFile: gone.data\nname:", "", true, "\"gone.data\" was not found"),
         ("name:", "payloadFile: w.yaml\nname:", "", false, "but messageSize is 100"),
         ("", "", " --warm-up 7", true, "the warm-up is 7 s in place of 1 min"),
         ("", "", " --topic-config cleanup.policy=compact", false, "compaction removes"),
         (WORKLOAD, "", "", false, "it is empty"),
-        ("\n", "\r\n", "", true, "2 topics of 5 partitions"),
+        ("\n", "\r\n", "", true, "5 partitions. 'two topics': 2 topics"),
         ("topics: 2", "topics: 50000", "", false, "is 250000, and the limit is 1 to 10,000"),
         ("topics: 2", "topics: -1", "", false, "line 2"),
         ("producerRate", "producerRates", "", false, "producerRate"),
@@ -385,9 +385,9 @@ fn a_workload_file_is_understood_or_refused_with_its_reason() {
     let dir = folder("", "");
     for name in ["tailing", "fan-out", "backlog --backlog 1MiB"] {
         let text = said(&bench(dir.path(), &format!("run {name} --dry-run --duration 1")));
-        assert_has(&text, &["100 partitions", "It will write"]);
+        assert_has(&text, &["100 partitions", "It will send"]);
     }
-    assert_has(&said(&bench(dir.path(), "run control --rate 5")), &["are for workloads"]);
+    assert_has(&said(&bench(dir.path(), "run control --space 5GB")), &["takes no --space"]);
 }
 
 #[test]

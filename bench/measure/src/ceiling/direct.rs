@@ -14,32 +14,36 @@ use crate::metrics::row::RawMetrics;
 use crate::sys::{self, AlignedBuf, BlockRange, DIRECT_ALIGN, DirectOp, DirectRing};
 
 const BLOCK: u64 = DIRECT_ALIGN as u64;
+/// A new file is allocated in steps of this size.
+const RESERVE_BYTES: u64 = 256 << 20;
 const READ_BYTES: usize = 1 << 20;
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum BlockState {
+pub enum BlockState<'a> {
     /// Written before the trial began.
     Prewritten,
-    /// Allocated with `fallocate` in a new file, but never written.
-    Fallocated,
+    /// Allocated with `fallocate` in a new file of this name. The file stays, as a log's segments
+    /// do, because the next trial would otherwise overwrite its blocks, and many drives do that
+    /// faster.
+    New(&'a str),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct WriteShape {
+pub struct WriteShape<'a> {
     /// Payload bytes of a write. If it ends inside a block, the next write shares that block.
     pub bytes: usize,
     pub depth: usize,
-    pub blocks: BlockState,
+    pub blocks: BlockState<'a>,
 }
 
 /// Writes with `O_DIRECT` and `RWF_DSYNC` into allocated blocks. Each job has a file of its own.
-pub fn dsync(jobs: &mut [TrialContext<'_>], shape: WriteShape) -> io::Result<RawMetrics> {
+pub fn dsync(jobs: &mut [TrialContext<'_>], shape: WriteShape<'_>) -> io::Result<RawMetrics> {
     let len_max = shape.bytes.next_multiple_of(DIRECT_ALIGN) + DIRECT_ALIGN;
     let prepare = |ctx: &TrialContext<'_>| {
         Ok((open(ctx, shape.blocks)?, InFlight::new(DirectOp::WriteDsync, len_max, shape.depth)?))
     };
     run_jobs(jobs, prepare, |ctx, file, in_flight| {
-        let cursor = WriteCursor::new(ctx, shape, Instant::now());
+        let cursor = WriteCursor::new(ctx, shape, file);
         let writes = in_flight.run(ctx.server_cpu, file, &|| cursor.next())?;
         let bytes = cursor.taken.load(Ordering::Relaxed).saturating_sub(cursor.refused());
         Ok(IoTally { bytes, ..writes })
@@ -63,17 +67,12 @@ fn run_jobs(
     Ok(RawMetrics { engine: first.engine().into(), ..IoTally::sum(&each).measured(window, cpu) })
 }
 
-fn open(ctx: &TrialContext<'_>, blocks: BlockState) -> io::Result<File> {
-    if blocks != BlockState::Fallocated {
-        sys::drop_cache(&ctx.prewritten()?)?;
-        return sys::open_direct(&ctx.prewritten_path(), true);
+fn open(ctx: &TrialContext<'_>, blocks: BlockState<'_>) -> io::Result<File> {
+    if let BlockState::New(name) = blocks {
+        return sys::open_direct(&ctx.path(name), true);
     }
-    let path = ctx.path("reserved");
-    let file = sys::open_direct(&path, true)?;
-    // The unlinked file is freed when the trial closes it.
-    std::fs::remove_file(&path)?;
-    sys::reserve(&file, ctx.bytes_max)?;
-    Ok(file)
+    sys::drop_cache(&ctx.prewritten()?)?;
+    sys::open_direct(&ctx.prewritten_path(), true)
 }
 
 /// Each job reads its pre-written file sequentially, and begins again until the time is up.
@@ -96,7 +95,10 @@ pub fn read(jobs: &mut [TrialContext<'_>], depth: usize) -> io::Result<RawMetric
 /// Assigns the range of each write to the writers, and wraps around at the end of the file.
 struct WriteCursor<'a> {
     ctx: &'a TrialContext<'a>,
-    shape: WriteShape,
+    shape: WriteShape<'a>,
+    file: &'a File,
+    /// The bytes of a new file that are allocated.
+    reserved: AtomicU64,
     start: Instant,
     /// Payload bytes assigned so far, including the ranges that were refused at the end.
     taken: AtomicU64,
@@ -104,9 +106,17 @@ struct WriteCursor<'a> {
 }
 
 impl<'a> WriteCursor<'a> {
-    fn new(ctx: &'a TrialContext<'a>, shape: WriteShape, start: Instant) -> Self {
-        let (taken, refusals) = Default::default();
-        Self { ctx, shape, start, taken, refusals }
+    fn new(ctx: &'a TrialContext<'a>, shape: WriteShape<'a>, file: &'a File) -> Self {
+        let (taken, refusals, reserved) = Default::default();
+        Self { ctx, shape, file, reserved, start: Instant::now(), taken, refusals }
+    }
+
+    /// Allocates a new file's blocks beyond `end`. If that fails, the writes allocate them.
+    fn reserve(&self, end: u64) {
+        let ahead = end.max(end.next_multiple_of(RESERVE_BYTES).min(self.ctx.bytes_max));
+        if self.reserved.fetch_max(ahead, Ordering::Relaxed) < end {
+            sys::reserve(self.file, ahead).ok();
+        }
     }
 
     /// The next range, or `None` if the loop must end.
@@ -121,7 +131,10 @@ impl<'a> WriteCursor<'a> {
             let (pos, end) = blocks(from, from + bytes, self.shape.depth);
             if end > pos {
                 let period = match self.shape.blocks {
-                    BlockState::Fallocated => u64::MAX,
+                    BlockState::New(_) => {
+                        self.reserve(end);
+                        u64::MAX
+                    }
                     _ => (self.ctx.prewritten_bytes / BLOCK * BLOCK).max(BLOCK),
                 };
                 let len = end - pos;

@@ -28,6 +28,7 @@ pub fn group_commit(
     let (begin, mut series) = (MachineSnapshot::take(ctx.device), LatencySeries::over(ctx.seconds));
     let due_at = |request: u64| begin.at + Duration::from_secs_f64(request as f64 / requests_per_s);
     let (count, cpu) = pinned(ctx.server_cpu, || {
+        sys::precise_timers()?;
         let (mut done, mut pos) = (0, 0);
         while begin.at.elapsed().max(due_at(done) - begin.at) < ctx.seconds && !sys::stopped() {
             std::thread::sleep(due_at(done).saturating_duration_since(Instant::now()));

@@ -92,8 +92,10 @@ impl Backlog {
         let topic = server.topic(&target, "old", partitions, batches, settings)?;
         let time = FILLS_WITHIN.max(Duration::from_secs(bytes / FILLING_BYTES_PER_S));
         let rounds = rounds(bytes, partitions, available_bytes());
+        // Small batches, each in a request of its own, would take minutes.
+        let joined = batches.joined(if server.is_kafka() { 0 } else { LOG_BATCH_BYTES });
         for round in 1..=rounds {
-            fill(ctx, &topic, batches, bytes / u64::from(rounds), time / rounds)?;
+            fill(ctx, &topic, &joined, bytes / u64::from(rounds), time / rounds)?;
             if server.is_child() && (round == rounds || round % ROUNDS_BETWEEN_SYNCS == 0) {
                 ctx.device.syncfs()?;
             }

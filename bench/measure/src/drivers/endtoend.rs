@@ -13,7 +13,6 @@ use crate::load::mixed;
 use crate::load::mixed::plan::{Flow, FlowPartition, Production, Reading};
 use crate::load::result::{LoadResult, LoadTally};
 use crate::machine::meter::MachineSnapshot;
-use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
@@ -52,10 +51,9 @@ impl FlowPlan {
         for FlowPartition { old, .. } in &mut topic.partitions {
             old.end = old.start.max(old.end - self.ends_behind / self.partitions.len() as i64);
         }
-        let readers = self.consumers.clamp(1, self.partitions.len()) as u64;
         Ok(Flow {
             production: self.production.clone(),
-            read_pace: self.read_pace.map(|pace| (pace / readers).max(1)),
+            read_pace: self.read_pace,
             reading: self.reading,
             ..Flow::new(vec![topic], self.consumers.min(1), self.consumers)
         })
@@ -105,7 +103,7 @@ pub fn follow(
         let has_run = || !beside.is_some_and(is_due) || moved() > Some(0) || sys::stopped();
         let is_starved = !load.wait(begin.at + COLD_SECONDS_MAX, has_run)?;
         let (moved, end) = (moved(), MachineSnapshot::take(ctx.device));
-        let overdue = overdue(live, end.at - load.start);
+        let (behind, growth) = (load.behind(), load.queue_growth(begin.at));
         let is_late = is_behind && caught_up_s.is_none() && !has_caught_up();
         let mut tally = if is_late { load.take()? } else { load.finish()? };
         // Records that waited for the consumers to catch up count, but their latencies do not.
@@ -122,7 +120,16 @@ pub fn follow(
         let result =
             LoadResult { begin, end, tally: counts, client_cpu, busiest: tally.busiest.runnable() };
         let mut measured = match rate {
-            Some(offered) => open_loop_metrics(result, offered, overdue, &tally.delay),
+            Some(offered) => {
+                let (lag, warm_up) = (tally.delay.summary(), Default::default());
+                result.into_open_loop_metrics(OpenLoopMetrics {
+                    offered,
+                    behind,
+                    growth,
+                    lag,
+                    warm_up,
+                })
+            }
             None => result.into_metrics(),
         };
         if is_behind && live.reading == Reading::Whole {
@@ -134,18 +141,6 @@ pub fn follow(
         measured.flags.extend(moved.map(|bytes| format!("{} MiB moved beside it", bytes >> 20)));
         Ok(RawMetrics { caught_up_s, publish, beside_bytes: moved, ..measured })
     })
-}
-
-/// The due records that have no ack, without those that wait for their request to fill.
-fn overdue(live: &Flow, elapsed: Duration) -> u64 {
-    let filling = live.production.batch * live.production.producers;
-    live.behind(elapsed).saturating_sub(filling as u64)
-}
-
-fn open_loop_metrics(load: LoadResult, offered: f64, behind: u64, lag: &Latencies) -> RawMetrics {
-    let open = OpenLoopMetrics { offered, behind, lag: lag.summary(), ..Default::default() };
-    let measured = load.into_open_loop_metrics(&open.lag);
-    RawMetrics { open: Some(open), ..measured }
 }
 
 /// Waits until a counter of flushes hardly grows. A journal spreads its checkpoints over many

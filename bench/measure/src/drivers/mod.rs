@@ -1,6 +1,7 @@
 //! Drivers run one trial of a workload against a server, between two readings of its counters.
 //! They keep their connections open from one trial to the next.
 
+mod appends;
 pub mod backlog;
 pub mod endtoend;
 pub mod fetch;

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,8 @@ const CACHED_BELOW_FACTOR: f64 = 1.2;
 pub const READ_SHARE_MIN: f64 = 0.9;
 /// A log is hot if this share of its pages is cached.
 const HOT_SHARE_MIN: f64 = 0.99;
+const EVICTIONS_MAX: u32 = 3;
+const EVICTION_PAUSE: Duration = Duration::from_millis(100);
 const STEP_BYTES: usize = 1 << 20;
 /// Bytes to read when probing for a cache below the kernel.
 const PROBE_BYTES: u64 = 32 << 20;
@@ -36,8 +38,19 @@ pub enum CacheState {
     Unknown(String),
 }
 
-/// Syncs the files, evicts them from the page cache, and verifies that they are gone.
+/// Syncs the files, evicts them from the page cache, and verifies that they are gone. The readahead
+/// for an earlier reader may still be under way, so this tries again.
 pub fn evict(files: &[File]) -> io::Result<CacheState> {
+    for _ in 1..EVICTIONS_MAX {
+        match evict_once(files)? {
+            CacheState::Cached(_) => std::thread::sleep(EVICTION_PAUSE),
+            state => return Ok(state),
+        }
+    }
+    evict_once(files)
+}
+
+fn evict_once(files: &[File]) -> io::Result<CacheState> {
     let mut cached = 0;
     for file in files {
         file.sync_data()?;

@@ -1,4 +1,4 @@
-//! Runs produce trials against a server. Connections stay open between trials.
+//! Runs produce trials against a server. A closed loop keeps its connections between them.
 
 use std::fs::File;
 use std::io;
@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::appends;
 use super::sustained::SustainedDriver;
 use crate::ceiling::TrialContext;
 use crate::load::Concurrency;
@@ -14,7 +15,7 @@ use crate::load::closed_loop::{ByteBudget, ClosedLoopClient};
 use crate::load::frames::ProduceEndpoint;
 use crate::load::library::{LibraryClient, LibraryPlan};
 use crate::load::logins::{self, LoginPlan};
-use crate::load::open_loop::{self, OpenLoopClient, OpenLoopPlan, OpenLoopResult};
+use crate::load::mixed::plan::{Flow, Production};
 use crate::load::result::LoadResult;
 use crate::load::threads::{ThreadShare, in_parallel};
 use crate::load::transactions::{TransactionPlan, TransactionProducers};
@@ -24,15 +25,19 @@ use crate::server::instance::{BenchTopic, ServerUnderTest};
 use crate::server::target::{Loss, ServerSpec};
 use crate::sys;
 
-/// Warm-up of a trial whose connections were already used.
+/// The warm-up of a trial at a fixed rate. That of a topic's first one is at least the longer time,
+/// which excludes the server's lazy setup from the latencies.
 const WARM_UP: Duration = Duration::from_millis(50);
+const FIRST_WARM_UP_MIN: Duration = Duration::from_millis(200);
+/// A closed loop would fill the page cache in a longer warm-up.
+const CLOSED_WARM_UP: Duration = Duration::from_millis(5);
 
 /// File systems that can compress their blocks.
 const COMPRESSING: [&str; 4] = ["bcachefs", "btrfs", "f2fs", "zfs"];
 
 pub enum ProduceMode {
-    /// An open loop, with the length of its first warm-up.
-    OpenLoop(OpenLoopPlan, Duration),
+    /// The producers of the mixed load, with the length of their first warm-up.
+    Producers(Rc<Production>, Duration),
     /// A closed loop of prebuilt frames.
     ClosedLoop(Concurrency),
     Library(Box<LibraryPlan>),
@@ -43,7 +48,7 @@ pub enum ProduceMode {
 
 /// The clients of a load, one for each thread.
 enum Clients {
-    OpenLoop(Vec<OpenLoopClient>),
+    Producers(Rc<Production>),
     ClosedLoop(Vec<ClosedLoopClient>),
     Library(Box<LibraryClient>),
     Transactions(Box<TransactionProducers>),
@@ -51,13 +56,26 @@ enum Clients {
 }
 
 impl Clients {
-    fn run_trial(&mut self, ctx: &TrialContext<'_>) -> io::Result<RawMetrics> {
+    /// Calls `on_start` between the warm-up and the measurement.
+    fn run_trial(
+        &mut self,
+        ctx: &TrialContext<'_>,
+        driver: &ProduceDriver,
+        warm_up: Duration,
+        mut on_start: impl FnMut() -> io::Result<()>,
+    ) -> io::Result<RawMetrics> {
         let TrialContext { device, seconds, bytes_max, .. } = *ctx;
+        if !matches!(self, Self::Producers(_)) {
+            on_start()?;
+        }
         match self {
-            Self::OpenLoop(threads) => {
-                let results = in_parallel(threads, |one| one.run_trial(device, seconds))?;
-                let sum = results.into_iter().reduce(OpenLoopResult::merged);
-                Ok(sum.expect("a load has at least one thread").into_metrics())
+            Self::Producers(production) => {
+                let topic = driver.server.flow_topic(&driver.topic.locations, None)?;
+                let flow = Flow {
+                    production: Production::clone(production),
+                    ..Flow::new(vec![topic], 0, 0)
+                };
+                appends::measure(ctx, flow, warm_up, on_start)
             }
             Self::ClosedLoop(threads) => {
                 let budget = ByteBudget::of(bytes_max);
@@ -76,17 +94,10 @@ impl Clients {
 
     /// The acks from each endpoint so far; empty for clients that route by themselves.
     fn acks_by_endpoint(&self, endpoints: usize) -> Vec<u64> {
-        let acks: Vec<(usize, u64)> = match self {
-            Self::OpenLoop(threads) => {
-                threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
-            }
-            Self::ClosedLoop(threads) => {
-                threads.iter().flat_map(|one| one.acks_by_endpoint()).collect()
-            }
-            Self::Library(_) | Self::Transactions(_) | Self::Sustained(_) => return Vec::new(),
-        };
+        let Self::ClosedLoop(threads) = self else { return Vec::new() };
         let mut sums = vec![0; endpoints];
-        acks.into_iter().for_each(|(endpoint, acks)| sums[endpoint] += acks);
+        let acks = threads.iter().flat_map(|one| one.acks_by_endpoint());
+        acks.for_each(|(endpoint, acks)| sums[endpoint] += acks);
         sums
     }
 }
@@ -97,8 +108,6 @@ pub struct ProduceDriver {
     load: ProduceMode,
     /// True if acks do not wait for the device. The write-back after the trial is then timed too.
     drains: bool,
-    /// The batches' compressed size relative to their plain size; `None` without compression.
-    wire_share: Option<f64>,
     /// Logins per second beside the load.
     logins: Option<f64>,
     client: Option<Clients>,
@@ -113,10 +122,7 @@ impl ProduceDriver {
         logins: Option<f64>,
     ) -> Self {
         let drains = server.loss(target) > Some(Loss::None);
-        let frames = &topic.endpoints[0].frames;
-        let wire_share = (frames.plain_each != frames.bytes_each)
-            .then(|| frames.bytes_each as f64 / frames.plain_each as f64);
-        Self { server, topic, load, drains, wire_share, logins, client: None }
+        Self { server, topic, load, drains, logins, client: None }
     }
 
     /// Closes the connections, and returns the topic for reuse.
@@ -131,23 +137,26 @@ impl ProduceDriver {
         // Unflushed bytes before the warm-up belong to other topics, and those after it to this
         // one.
         let before = sample();
-        if let Clients::OpenLoop(threads) = &mut client {
-            in_parallel(threads, |one| one.warm_up(warm_up))?;
-        }
         let acks = client.acks_by_endpoint(self.topic.endpoints.len());
-        let counts = server.counts()?;
-        let cpu = server.cpu_time()?;
-        let (measured, samples) = sample_during(sample, || self.run_load(ctx, &mut client));
+        let (mut counts, mut cpu) = Default::default();
+        let on_start = || {
+            (counts, cpu) = (server.counts()?, server.cpu_time()?);
+            Ok(())
+        };
+        let trial = || client.run_trial(ctx, self, warm_up, on_start);
+        let (measured, mut samples) = sample_during(sample, || self.beside_logins(ctx, trial));
         let mut measured = measured?;
+        let early =
+            samples.iter().filter(|it| measured.began.is_some_and(|began| it.at < began.at));
+        samples.drain(..early.count().saturating_sub(1));
         // The server may have died, and the timeline until then is the evidence.
         if measured.timeline.as_ref().is_some_and(|timeline| timeline.failure.is_some()) {
             return Ok(measured);
         }
         let acks = client.acks_by_endpoint(acks.len()).into_iter().zip(acks);
         measured.requests_by_shard.extend(acks.map(|(after, before)| after - before));
-        let seconds = measured.accepted.wall.as_secs_f64();
         if let Some((now, before)) = server.counts()?.zip(counts) {
-            let (served, flushes) = now.since(&before, seconds);
+            let (served, flushes) = now.since(&before);
             (measured.served, measured.flushes) = (Some(served), Some(flushes));
             measured.calls = Some(now.calls_since(&before));
             measured.sync_wait =
@@ -173,21 +182,13 @@ impl ProduceDriver {
             let alone = driver.drives_alone(ctx, &measured);
             measured.timeline.iter_mut().for_each(|timeline| timeline.drives_alone = alone);
         }
-        if let Some(share) = self.wire_share {
-            let share = share * 100.0;
-            let flag = format!("bytes on the wire are {share:.0} % of the uncompressed ones");
-            measured.flags.push(flag);
-        }
         measured.flags.extend(self.repetition(ctx));
         measured.samples = samples;
         measured.charge(cpu, server.cpu_time()?);
         measured.engine = server.identity.engine.clone();
         measured.server = server.identity.server.clone();
         measured.extents = self.topic.dir(0).as_deref().and_then(extents_of_first);
-        // Late acks would count in the next trial, so that one reconnects.
-        let is_stuck =
-            matches!(&client, Clients::OpenLoop(all) if all.iter().any(|one| one.is_stuck()));
-        self.client = (!is_stuck).then_some(client);
+        self.client = Some(client);
         Ok(measured)
     }
 
@@ -195,7 +196,7 @@ impl ProduceDriver {
     fn repetition(&self, ctx: &TrialContext<'_>) -> Option<String> {
         let fs = &ctx.device.mount.as_ref()?.fs;
         let repeats = self.topic.locations.len() > DISTINCT_PARTITIONS_MAX
-            && !matches!(self.load, ProduceMode::Sustained(_));
+            && !matches!(self.load, ProduceMode::Sustained(_) | ProduceMode::Producers(..));
         (repeats && COMPRESSING.contains(&fs.as_str())).then(|| {
             format!(
                 "above {DISTINCT_PARTITIONS_MAX} partitions each gets a few values again and \
@@ -204,12 +205,16 @@ impl ProduceDriver {
         })
     }
 
-    fn run_load(&self, ctx: &TrialContext<'_>, client: &mut Clients) -> io::Result<RawMetrics> {
-        let Some(per_second) = self.logins else { return client.run_trial(ctx) };
+    fn beside_logins(
+        &self,
+        ctx: &TrialContext<'_>,
+        trial: impl FnOnce() -> io::Result<RawMetrics>,
+    ) -> io::Result<RawMetrics> {
+        let Some(per_second) = self.logins else { return trial() };
         let ProduceEndpoint { addr, frames } = &self.topic.endpoints[0];
         let plan =
             LoginPlan { to: *addr, protocol: frames.protocol, per_second, cpu: ctx.client_cpu };
-        let (measured, reached) = logins::during(plan, || client.run_trial(ctx))?;
+        let (measured, reached) = logins::during(plan, trial)?;
         Ok(RawMetrics { logins_per_s: Some(reached), ..measured })
     }
 
@@ -222,15 +227,7 @@ impl ProduceDriver {
         };
         let client = match (self.client.take(), &self.load) {
             (Some(client), _) => client,
-            (None, ProduceMode::OpenLoop(plan, _)) => {
-                let connect = |(share, cpu)| {
-                    OpenLoopClient::connect(
-                        OpenLoopPlan { share, cpu: Some(cpu), ..*plan },
-                        endpoints,
-                    )
-                };
-                Clients::OpenLoop(shares(plan.connections).map(connect).collect::<io::Result<_>>()?)
-            }
+            (None, ProduceMode::Producers(production, _)) => Clients::Producers(production.clone()),
             (None, ProduceMode::ClosedLoop(shape)) => {
                 let connect = |(share, cpu)| {
                     ClosedLoopClient::connect_share(*shape, share, Some(cpu), endpoints)
@@ -249,11 +246,12 @@ impl ProduceDriver {
                 Clients::Transactions(Box::new(TransactionProducers::connect(plan, addr, name)?))
             }
         };
-        let first = match &self.load {
-            ProduceMode::OpenLoop(_, warm_up) => (*warm_up).max(open_loop::WARM_UP_MIN),
-            _ => Duration::ZERO,
+        let warm_up = match &self.load {
+            ProduceMode::Producers(production, _) if production.rate.is_none() => CLOSED_WARM_UP,
+            ProduceMode::Producers(_, first) if is_new => FIRST_WARM_UP_MIN.max(*first),
+            _ => WARM_UP,
         };
-        Ok((client, if is_new { first } else { WARM_UP }))
+        Ok((client, warm_up))
     }
 }
 

@@ -15,7 +15,9 @@ use crate::machine::schedstat::{ServerTime, ThreadTime};
 use crate::machine::stalls::StallDetector;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
-use crate::metrics::timeline::{LatencySpread, MixedTally, Period, RunPhase, Timeline};
+use crate::metrics::timeline::{
+    IntervalHistograms, LatencySpread, MixedTally, Period, RunPhase, Timeline,
+};
 use crate::server::instance::ServerUnderTest;
 use crate::sys;
 
@@ -50,11 +52,14 @@ pub(super) struct Recorder<'a> {
     flow: &'a Flow,
     start: Instant,
     interval: Duration,
+    keeps_histograms: bool,
     /// The reading at the start, and at the end of the latest interval.
     first: Reading,
     last: Reading,
     /// The machine at the last ack, which may come after the last interval.
     ended: Option<MachineSnapshot>,
+    /// The growth of the queue in the latest phase.
+    growth: Option<u64>,
     window: Option<OpenPeriod>,
     /// The tallies of the warm-up, and of all that follows it.
     warm_up: MixedTally,
@@ -102,9 +107,11 @@ impl<'a> Recorder<'a> {
             flow,
             start,
             interval: Duration::from_secs_f64(interval.unwrap_or(INTERVALS_S[0])),
+            keeps_histograms: true,
             last: first.clone(),
             first,
             ended: None,
+            growth: None,
             window: None,
             warm_up: MixedTally::default(),
             whole: MixedTally::default(),
@@ -117,6 +124,7 @@ impl<'a> Recorder<'a> {
     /// Makes the intervals last at least a second, because more readings would show in a p99.
     pub fn read_seldom(&mut self) {
         self.interval = self.interval.max(Duration::from_secs(1));
+        self.keeps_histograms = false;
     }
 
     pub fn end_early(&mut self, why: &str) {
@@ -150,6 +158,7 @@ impl<'a> Recorder<'a> {
             self.close_interval(phase, std::mem::take(&mut tally));
         }
         self.whole.add(&tally);
+        self.growth = load.queue_growth(own.begin.machine.at);
         if self.last.machine.at > own.begin.machine.at {
             self.timeline.phases.push(self.period(phase, &own));
         }
@@ -178,6 +187,14 @@ impl<'a> Recorder<'a> {
         self.timeline.stalls.extend(stalls.max_by(|a, b| (a.1 - a.0).total_cmp(&(b.1 - b.0))));
         if phase == RunPhase::WarmUp {
             return self.warm_up.add(&interval.tally);
+        }
+        if self.keeps_histograms {
+            let MixedTally { publish, end_to_end, .. } = &interval.tally;
+            self.timeline.histograms.push(IntervalHistograms {
+                interval: self.timeline.intervals.len() - 1,
+                publish: publish.clone().into(),
+                end_to_end: end_to_end.clone().into(),
+            });
         }
         self.whole.add(&interval.tally);
         let mut window = self
@@ -262,13 +279,14 @@ impl<'a> Recorder<'a> {
         if let Some(window) = self.window.take() {
             self.close_window(&window);
         }
-        let Self { flow, mut whole, warm_up, mut timeline, first, last, ended, .. } = self;
+        let Self { flow, mut whole, warm_up, mut timeline, first, last, ended, growth, .. } = self;
         timeline.failure = outcome.err().map(|error| error.to_string());
         timeline.checked =
             (timeline.failure.is_none() && !sys::is_interrupted()).then(|| flow.acked());
         let open = flow.production.rate.map(|offered| OpenLoopMetrics {
             offered,
             behind: timeline.intervals.last().map_or(0, |last| last.behind),
+            growth,
             lag: whole.delay.summary(),
             warm_up: warm_up.publish.summary(),
         });

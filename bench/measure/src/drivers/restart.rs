@@ -30,6 +30,7 @@ pub struct RestartPlan<'a> {
     pub data_dirs: &'a [PathBuf],
     pub target: &'a ServerSpec,
     pub batches: &'a BatchSet,
+    pub partitions: u32,
     /// The server is killed once it has written this many bytes.
     pub log_bytes: u64,
 }
@@ -80,7 +81,7 @@ fn fill_and_kill(
     crash: &RestartPlan<'_>,
 ) -> io::Result<(PartitionAddr, u64)> {
     let server = ServerUnderTest::start(crash.target, crash.data_dirs, ctx.server_cpu)?;
-    let topic = server.topic(crash.target, "killed", 1, crash.batches, &[])?;
+    let topic = server.topic(crash.target, "killed", crash.partitions, crash.batches, &[])?;
     let mut client = ClosedLoopClient::connect(FILLING, ctx.client_cpu, &topic.endpoints)?;
     let start = server.counts()?.unwrap_or_default();
     std::thread::scope(|scope| {
@@ -89,7 +90,7 @@ fn fill_and_kill(
         let load = scope.spawn(|| client.run_trial(ctx.device, COLD_SECONDS_MAX, u64::MAX));
         let written = loop {
             std::thread::sleep(POLL_INTERVAL);
-            let records = server.counts()?.map_or(0, |now| now.since(&start, 1.0).0.records);
+            let records = server.counts()?.map_or(0, |now| now.since(&start).0.records);
             let bytes = (records as f64 / crash.batches.records_per_byte()) as u64;
             if bytes >= crash.log_bytes || load.is_finished() || sys::stopped() {
                 break bytes;

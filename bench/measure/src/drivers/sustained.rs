@@ -31,7 +31,7 @@ const CLOSED_LOOP_LAG_BYTES: u64 = 64 << 20;
 const AFTERMATH: Duration = Duration::from_millis(200);
 /// The limits of the measurement of the drives alone. The bytes are those of each job.
 const PROBE_TIME: Duration = Duration::from_secs(1);
-pub const PROBE_BYTES: u64 = 1 << 30;
+const PROBE_BYTES: u64 = 1 << 30;
 /// A fixed rate that never lagged by this many seconds met no limit, so the drives are spared.
 const PROBE_LAG_S: f64 = 0.1;
 
@@ -44,7 +44,6 @@ pub struct MixedLoad {
     pub subscriptions: usize,
     pub consumers: usize,
     pub has_random_keys: bool,
-    pub linger: Option<Duration>,
     /// The number of distinct values, or the file that has the only one.
     pub values: Option<usize>,
     pub value_file: Option<PathBuf>,
@@ -52,6 +51,9 @@ pub struct MixedLoad {
     /// Bytes of values, over all subscriptions, that build up while the consumers pause.
     pub backlog: u64,
     pub drain_ratio: f64,
+    /// The most stored bytes per second that all consumers together read of the backlog.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace: Option<u64>,
     /// True if the backlog is evicted from the page cache before it is read.
     pub is_cold: bool,
     /// The bytes that retention keeps of all partitions together.
@@ -69,12 +71,12 @@ impl Default for MixedLoad {
             subscriptions: 1,
             consumers: 1,
             has_random_keys: false,
-            linger: None,
             values: None,
             value_file: None,
             warm_up_s: 0.0,
             backlog: 0,
             drain_ratio: 1.0,
+            pace: None,
             is_cold: false,
             retained: u64::MAX,
             is_step: false,
@@ -102,6 +104,7 @@ impl SustainedDriver {
         let share = load.retained / 4 / (load.consumers * load.topics).max(1) as u64;
         let lag = CLOSED_LOOP_LAG_BYTES.min(share) * load.subscriptions as u64;
         flow.production = Production { backlog_max: self.records_in(lag), ..production.clone() };
+        flow.read_pace = load.pace;
         let (flows, smart) = ([flow], ctx.device.smart());
         let (measured, commits) = commits::during(&flows[0], || {
             mixed::run(&flows, ctx.placement, |running| {
@@ -154,7 +157,7 @@ impl SustainedDriver {
         let each = (request_bytes as usize).saturating_mul(producers * self.topics.len() * window);
         let each = each.clamp(4096, 16 << 20);
         let (bytes, depth) = (each.min(1 << 20), each.div_ceil(1 << 20));
-        let shape = WriteShape { bytes, depth, blocks: BlockState::Fallocated };
+        let shape = WriteShape { bytes, depth, blocks: BlockState::New("probe") };
         let MachineUsage { disk, wall, .. } = dsync(&mut jobs, shape).ok()?.accepted;
         Some(disk?.written_bytes as f64 / wall.as_secs_f64())
     }

@@ -2,12 +2,11 @@
 //! while it measures.
 
 use std::io;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringlog_engine::format::batch::HEADER_LEN;
-use ringlog_engine::format::builder::BatchBuilder;
 
 use super::records::{RecordGenerator, RecordSpec};
+use super::stamps::{BatchWriter, Stamp};
 
 /// Payload of a record in bytes, unless the batch is smaller.
 pub const RECORD_BYTES: usize = 1024;
@@ -23,7 +22,7 @@ pub(super) const DISTINCT_BYTES: usize = 4 * FILE_SYSTEM_BLOCK_BYTES;
 /// With more partitions, their distinct bytes would take too much of the client's memory.
 pub const DISTINCT_PARTITIONS_MAX: usize = 128;
 /// Maximum bytes of a record besides key and value: lengths, attributes, deltas, header count.
-const RECORD_OVERHEAD: usize = 12;
+pub const RECORD_OVERHEAD: usize = 12;
 
 /// Batches that all have the same number of records.
 pub struct BatchSet {
@@ -32,20 +31,16 @@ pub struct BatchSet {
     pub records_each: u64,
     /// Mean size of a batch in bytes.
     pub bytes_each: usize,
-    /// Mean size of a batch before compression.
-    pub plain_each: usize,
 }
 
 impl BatchSet {
-    /// `all` must not be empty. `plain_bytes` is its total size before compression.
-    pub fn new(records: &RecordSpec, all: Vec<Vec<u8>>, plain_bytes: usize) -> Self {
-        Self {
-            records: records.clone(),
-            records_each: u64::from(records.batch),
-            bytes_each: all.iter().map(Vec::len).sum::<usize>() / all.len(),
-            plain_each: plain_bytes / all.len(),
-            all,
-        }
+    /// Joins consecutive batches, so that each entry has at least about `bytes`. Only ringlog's
+    /// protocol takes several batches for a partition in one request.
+    pub fn joined(&self, bytes: usize) -> Self {
+        let each = (bytes / self.bytes_each).clamp(1, self.all.len());
+        let all: Vec<Vec<u8>> = self.all.chunks_exact(each).map(<[_]>::concat).collect();
+        let (records_each, bytes_each) = (self.records_each * each as u64, self.bytes_each * each);
+        Self { all, records: self.records.clone(), records_each, bytes_each }
     }
 
     /// The number of distinct batches for each partition of a topic that has `partitions`.
@@ -83,32 +78,27 @@ fn plain(records: usize, value_len: usize) -> BatchSet {
     batches.expect("plain records need no file and no codec")
 }
 
+/// The values have stamps like those of the mixed load, so that they compress equally well.
 pub fn from_spec(records: &RecordSpec) -> io::Result<BatchSet> {
     let mut source = RecordGenerator::open(records)?;
-    let about = records.batch as usize * (records.sizes().mean() as usize + RECORD_OVERHEAD);
+    let about = records.batch as usize * (records.mean_bytes() as usize + RECORD_OVERHEAD);
     let count = (BATCHES_BYTES / about).min(BATCHES_MAX).max(DISTINCT_BYTES.div_ceil(about));
-    let (now_ms, mut builder) = (now_ms(), BatchBuilder::new());
-    let (mut all, mut plain) = (Vec::with_capacity(count), 0);
-    let (mut key, mut value) = (Vec::new(), Vec::new());
-    for _ in 0..count {
-        builder.reset();
-        for _ in 0..records.batch {
+    let mut writer = BatchWriter::new(records.codec())?;
+    let (mut all, mut drawn) = (Vec::new(), vec![(Vec::new(), Vec::new()); records.batch as usize]);
+    for number in 0..count as u32 {
+        for (key, value) in &mut drawn {
             key.clear();
-            value.clear();
-            source.key(&mut key);
-            source.value(&mut value);
-            let key = (!key.is_empty()).then_some(&key[..]);
-            builder.append(key, Some(&value), &[], now_ms);
+            source.key(key);
+            source.stampable_value(value);
         }
-        plain += builder.plain_len();
-        all.push(builder.finish(records.codec(), None)?.to_vec());
+        let stamped = drawn.iter().zip(number * records.batch..).map(|((key, value), sequence)| {
+            let due = u64::from(number) * 100_003;
+            (Stamp { due, producer: 0, partition: 0, sequence, delay: 0 }, &key[..], &value[..])
+        });
+        writer.write(stamped, all.push_mut(Vec::new()))?;
     }
-    Ok(BatchSet::new(records, all, plain))
-}
-
-pub fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    let bytes_each = all.iter().map(Vec::len).sum::<usize>() / count;
+    Ok(BatchSet { all, records: records.clone(), records_each: records.batch.into(), bytes_each })
 }
 
 #[cfg(test)]

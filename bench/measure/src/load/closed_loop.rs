@@ -1,6 +1,6 @@
 //! The closed-loop producer: many connections in one pinned thread, each with a fixed number of
 //! requests in flight. Latency runs from send to ack, so it suffers from coordinated omission; use
-//! `open_loop` to measure latencies.
+//! a fixed rate to measure latencies.
 //!
 //! The client must cost less than the server. It therefore sends several small frames per system
 //! call, and reads all available acks at once.
@@ -24,8 +24,7 @@ const COALESCE_BYTES: usize = 64 << 10;
 pub struct ClosedLoopClient {
     window: usize,
     cpu: Option<usize>,
-    /// Each unacked frame has its send time.
-    conns: Vec<ProduceConnection<Instant>>,
+    conns: Vec<ProduceConnection>,
     epoll: EdgePoller,
 }
 
@@ -63,7 +62,7 @@ impl Phase<'_> {
     }
 
     /// Sends on one connection until its window or its socket is full, or the phase is over.
-    fn send(&self, conn: &mut ProduceConnection<Instant>) -> io::Result<()> {
+    fn send(&self, conn: &mut ProduceConnection) -> io::Result<()> {
         let coalesced = (COALESCE_BYTES / conn.frames.frame_len).max(1);
         while conn.push()? && conn.unacked.len() < self.window {
             let (now, free) = (Instant::now(), self.window - conn.unacked.len());

@@ -1,5 +1,5 @@
-//! A producer's connection, which sends prebuilt frames in order and reads their acks. The open and
-//! closed loops decide when a frame may be sent.
+//! A producer's connection, which sends prebuilt frames in order and reads their acks. The closed
+//! loop decides when a frame may be sent.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -13,8 +13,7 @@ use super::threads::ThreadShare;
 use crate::metrics::series::LatencySeries;
 use crate::sys::EdgePoller;
 
-/// `T` is the time that the client keeps with each unacked frame.
-pub(super) struct ProduceConnection<T> {
+pub(super) struct ProduceConnection {
     /// Its outbox is unused, because the frames are sent without a copy.
     channel: Channel,
     pub frames: Arc<ProduceFrames>,
@@ -28,11 +27,11 @@ pub(super) struct ProduceConnection<T> {
     sent: u64,
     /// Number of frames acked since the connection was opened.
     pub acked: u64,
-    /// The unacked frames, oldest first. Acks come in the same order.
-    pub unacked: VecDeque<T>,
+    /// The send times of the unacked frames, oldest first. Acks come in the same order.
+    pub unacked: VecDeque<Instant>,
 }
 
-impl<T: Copy> ProduceConnection<T> {
+impl ProduceConnection {
     /// Opens one thread's share of a load's connections. They are spread over the endpoints, at
     /// least one for each. `epoll` reports a connection by its index in the result.
     pub fn open_all(
@@ -54,7 +53,7 @@ impl<T: Copy> ProduceConnection<T> {
         share.of(connections).enumerate().map(open).collect()
     }
 
-    pub fn release(&mut self, count: usize, time: T) {
+    pub fn release(&mut self, count: usize, time: Instant) {
         self.released += count as u64;
         self.unacked.extend(std::iter::repeat_n(time, count));
     }
@@ -64,7 +63,7 @@ impl<T: Copy> ProduceConnection<T> {
     pub fn read_acks(
         &mut self,
         tally: &mut LoadTally,
-        mut on_ack: impl FnMut(&mut LatencySeries, Instant, T),
+        mut on_ack: impl FnMut(&mut LatencySeries, Instant, Instant),
     ) -> io::Result<()> {
         self.channel.is_readable = true;
         while self.channel.is_readable {

@@ -22,10 +22,7 @@ pub struct ProduceFrames {
     pub records_each: u64,
     /// Mean size of a frame's batches in bytes.
     pub bytes_each: usize,
-    /// Mean size of a frame's batches before compression.
-    pub plain_each: usize,
-    /// Number of partitions that the frames go to. With keyed frames, it is at most the number of
-    /// frames.
+    /// Number of partitions that the frames go to.
     pub partitions: usize,
     pub protocol: WireProtocol,
 }
@@ -82,7 +79,6 @@ impl ProduceFrames {
             frame_len: 0,
             records_each: batches.records_each,
             bytes_each: batches.bytes_each,
-            plain_each: batches.plain_each,
             partitions,
             protocol,
         };

@@ -2,8 +2,8 @@
 //! client is one pinned thread on epoll or blocking sockets; `threads` runs several at once.
 //!
 //! Closed-loop clients take no samples while the server stalls (coordinated omission), and their
-//! rows are flagged. The clients in `open_loop` and `mixed` send on a schedule, and measure from
-//! the time at which a record was due.
+//! rows are flagged. The producers of `mixed` can send on a schedule, and then measure from the
+//! time at which a record was due.
 
 pub mod address;
 pub mod batch_fetch;
@@ -19,9 +19,9 @@ pub mod kafka;
 pub mod library;
 pub mod logins;
 pub mod mixed;
-pub mod open_loop;
 pub mod records;
 pub mod result;
+pub mod stamps;
 pub mod stream;
 pub mod threads;
 pub mod transactions;

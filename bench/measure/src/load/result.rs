@@ -6,8 +6,7 @@ use super::CLOSED_LOOP;
 use crate::machine::device::TestDevice;
 use crate::machine::meter::{MachineSnapshot, MachineUsage};
 use crate::machine::schedstat::ThreadTime;
-use crate::metrics::histogram::LatencyPercentiles;
-use crate::metrics::row::RawMetrics;
+use crate::metrics::row::{OpenLoopMetrics, RawMetrics};
 use crate::metrics::series::LatencySeries;
 use crate::sys;
 
@@ -102,13 +101,13 @@ impl LoadResult {
     }
 
     /// The raw metrics of an open loop, which are invalid if its client lagged too much.
-    pub fn into_open_loop_metrics(self, lag: &LatencyPercentiles) -> RawMetrics {
+    pub fn into_open_loop_metrics(self, open: OpenLoopMetrics) -> RawMetrics {
         let measured = self.into_metrics();
-        let medians = lag.p50_us.zip(measured.latencies.summary().p50_us);
+        let medians = open.lag.p50_us.zip(measured.latencies.summary().p50_us);
         let invalid_reason =
             medians.filter(|(late, p50)| *late > p50 * LATE_SHARE_MAX).map(|(late, p50)| {
                 format!("the client sent late: p50 {late:.0} us of a latency of {p50:.0} us")
             });
-        RawMetrics { flags: vec!["open loop".into()], invalid_reason, ..measured }
+        RawMetrics { flags: vec!["open loop".into()], invalid_reason, open: Some(open), ..measured }
     }
 }

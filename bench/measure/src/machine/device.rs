@@ -13,10 +13,6 @@ use ringlog_engine::io::host::topology::{Drive, disk_of, drives_below};
 use crate::stats::median;
 use crate::sys;
 
-/// The device is not idle while the machine has this many dirty bytes.
-const DIRTY_BYTES_MAX: u64 = 16 << 20;
-/// The device is idle after this long without I/O.
-const QUIET: Duration = Duration::from_millis(40);
 /// The unit of `/proc/diskstats`, which does not depend on the device's own sector size.
 const SECTOR_BYTES: u64 = 512;
 
@@ -109,11 +105,6 @@ pub fn parse_diskstats(text: &str, name: &str) -> Option<DiskCounters> {
         busy_ms: at(9),
         flushes: at(15),
     })
-}
-
-/// Dirty and write-back bytes, from the text of `/proc/meminfo`.
-pub fn parse_dirty(meminfo: &str) -> Option<u64> {
-    Some(meminfo_bytes(meminfo, "Dirty")?.saturating_add(meminfo_bytes(meminfo, "Writeback")?))
 }
 
 pub fn meminfo_bytes(meminfo: &str, key: &str) -> Option<u64> {
@@ -238,32 +229,6 @@ impl TestDevice {
     /// Median latency of a small write and its fdatasync, in microseconds.
     pub fn flush_us(&mut self) -> io::Result<f64> {
         self.flush_probe.median_us()
-    }
-
-    /// Syncs the file system and waits until the device is idle. After `patience`, returns a
-    /// description of the remaining activity.
-    pub fn wait_idle(&self, patience: Duration) -> io::Result<Option<String>> {
-        self.syncfs()?;
-        let deadline = Instant::now() + patience;
-        loop {
-            let reason = self.activity();
-            if reason.is_none() || sys::stopped() || Instant::now() >= deadline {
-                return Ok(reason);
-            }
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    }
-
-    fn activity(&self) -> Option<String> {
-        let meminfo = fs::read_to_string("/proc/meminfo").unwrap_or_default();
-        if let Some(dirty) = parse_dirty(&meminfo).filter(|&dirty| dirty >= DIRTY_BYTES_MAX) {
-            return Some(format!("{} MiB were not written back yet at the start", dirty >> 20));
-        }
-        let before = self.counters()?;
-        std::thread::sleep(QUIET);
-        let did = self.counters()?.since(&before);
-        let rested = did.in_flight == 0 && did.reads + did.writes + did.flushes == 0;
-        (!rested).then(|| "the device was busy at the start".to_string())
     }
 
     /// The SMART logs of the NVMe drives, by their names. Reading them needs nvme-cli and root.
@@ -402,14 +367,6 @@ mod tests {
         let both = DiskCounters::together(&[one, one]).unwrap();
         assert_eq!((both.written_bytes, both.busy_ms), (8192, 10));
         assert_eq!(DiskCounters::together(&[]), None);
-    }
-
-    #[test]
-    fn dirty_needs_both_lines() {
-        let text = "MemTotal: 100 kB\nDirty:  4 kB\nWriteback: 8 kB\nWritebackTmp: 99 kB\n";
-        assert_eq!(parse_dirty(text), Some(12 * 1024));
-        assert_eq!(parse_dirty("Dirty: 4 kB\n"), None);
-        assert_eq!(parse_dirty("Dirty: four kB\nWriteback: 8 kB\n"), None);
     }
 
     #[test]

@@ -2,6 +2,9 @@
 //!
 //! Each thread gets a physical core of its own while there are enough, the drive's NUMA node first.
 //! Shards choose before load threads. Only then are SMT siblings used, and then shared CPUs.
+//!
+//! Shards prefer the CPUs that take the drives' interrupts, and load threads avoid them. A kernel
+//! worker completes each commit there, and a busy load thread would make it wait.
 
 use ringlog_engine::io::host::topology::cpu_list;
 use serde::{Deserialize, Serialize};
@@ -47,7 +50,12 @@ pub fn place(topology: &Topology, demand: &Demand) -> Placement {
     let rank = |id: usize| siblings_before(topology, id);
     rest.sort_by_key(|&id| {
         let shares_core = shards.iter().any(|&shard| core_of(shard) == core_of(id));
-        (shards.contains(&id), rank(id) > 0 || shares_core, shares_core)
+        (
+            shards.contains(&id),
+            rank(id) > 0 || shares_core,
+            shares_core,
+            topology.interrupt_cpus.contains(&id),
+        )
     });
     let clients: Vec<usize> = cycle(&rest, demand.clients);
     let threads = shards.len() + clients.len();
@@ -67,7 +75,10 @@ pub fn place(topology: &Topology, demand: &Demand) -> Placement {
 fn preference(topology: &Topology) -> Vec<usize> {
     let mut cpus = topology.cpus.clone();
     let is_remote = |cpu: &Cpu| topology.drive_node.is_some_and(|node| node != cpu.node);
-    cpus.sort_by_key(|cpu| (siblings_before(topology, cpu.id), is_remote(cpu), cpu.node, cpu.id));
+    let is_quiet = |cpu: &Cpu| !topology.interrupt_cpus.contains(&cpu.id);
+    cpus.sort_by_key(|cpu| {
+        (siblings_before(topology, cpu.id), is_remote(cpu), is_quiet(cpu), cpu.node, cpu.id)
+    });
     cpus.iter().map(|cpu| cpu.id).collect()
 }
 
@@ -126,6 +137,20 @@ mod tests {
         assert_eq!(text, "2 shards on CPUs 0-1, 2 load threads on CPUs 0-1");
         assert_eq!(shared.unwrap(), "4 threads share 2 CPUs");
         assert_eq!(placed(&machine(1, 1, 1), 1, 1).1.unwrap(), "2 threads share 1 CPU");
+    }
+
+    #[test]
+    fn the_load_stays_off_the_cpus_that_take_a_drives_interrupts() {
+        let with = |cores, cpus: &[usize]| Topology {
+            interrupt_cpus: cpus.into(),
+            ..machine(1, cores, 1)
+        };
+        assert_eq!(by_default(&with(2, &[1])), "1 shard on CPU 1, 1 load thread on CPU 0");
+        assert_eq!(by_default(&with(2, &[0, 1])), "1 shard on CPU 0, 1 load thread on CPU 1");
+        assert_eq!(
+            placed(&with(8, &[0, 1, 5]), 1, 2).0,
+            "1 shard on CPU 0, 2 load threads on CPUs 2-3"
+        );
     }
 
     #[test]

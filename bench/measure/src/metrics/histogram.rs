@@ -150,7 +150,8 @@ pub struct LogInterval {
     /// Time from the start of the log to the start of this interval.
     pub start: Duration,
     pub length: Duration,
-    pub latencies: Latencies,
+    /// [`Latencies`] in their compressed form.
+    pub latencies: String,
 }
 
 /// Writes a log that any HdrHistogram reader understands; values are in nanoseconds.
@@ -164,6 +165,7 @@ pub fn write_log(
     builder.add_comment("ringlog-bench; latencies in nanoseconds").with_start_time(began);
     let mut log = builder.with_max_value_divisor(1e6).begin_log_with(out, &mut serializer)?;
     for LogInterval { tag, start, length, latencies } in intervals {
+        let latencies = Latencies::try_from(latencies.clone()).map_err(io::Error::other)?;
         log.write_histogram(&latencies.0, *start, *length, Tag::new(tag))
             .map_err(|error| io::Error::other(format!("{tag}: {error:?}")))?;
     }
@@ -230,8 +232,12 @@ mod tests {
     fn a_log_holds_what_the_table_tells() {
         use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
         let (start, length) = (Duration::from_secs(3), Duration::from_secs(2));
-        let of_row =
-            |tag: &str, latencies| LogInterval { tag: tag.into(), start, length, latencies };
+        let of_row = |tag: &str, own: Latencies| LogInterval {
+            tag: tag.into(),
+            start,
+            length,
+            latencies: own.into(),
+        };
         let intervals = [of_row("a@1", of(1..=20_000)), of_row("b@1", of(5..=50_000))];
         let mut log = Vec::new();
         write_log(&mut log, SystemTime::now(), &intervals).unwrap();
@@ -242,7 +248,10 @@ mod tests {
         for (read, written) in read.zip(&intervals) {
             assert_eq!(read.tag().map(|tag| tag.as_str()), Some(written.tag.as_str()));
             let again = Latencies::try_from(read.encoded_histogram().to_string()).unwrap();
-            assert_eq!(again.summary(), written.latencies.summary());
+            assert_eq!(
+                again.summary(),
+                Latencies::try_from(written.latencies.clone()).unwrap().summary()
+            );
         }
     }
 

@@ -125,14 +125,6 @@ pub struct ServerCounters {
     #[serde(default)]
     pub journal_commits: u64,
     pub segments_rolled: u64,
-    /// The mean queue depth: the sum of the write latencies divided by the trial's time.
-    pub writes_in_flight: f64,
-}
-
-impl ServerCounters {
-    pub fn records_per_write(&self) -> Option<f64> {
-        (self.writes > 0).then(|| self.records as f64 / self.writes as f64)
-    }
 }
 
 /// System calls of the server's shards, as the server counts them.
@@ -153,6 +145,9 @@ pub struct OpenLoopMetrics {
     pub offered: f64,
     /// Records that were due and had no ack when the time was up.
     pub behind: u64,
+    /// Records by which the queue has grown for good; `None` if the trial was too short to tell.
+    #[serde(default)]
+    pub growth: Option<u64>,
     /// The client's lag: the time from when records were due until it sent them.
     pub lag: LatencyPercentiles,
     /// Latencies of the warm-up, which are excluded from the row.
@@ -239,9 +234,12 @@ pub struct TrialRow {
     pub setup: String,
     /// Time from the start to the last ack or byte.
     pub seconds: f64,
-    /// Payload bytes that were acked, fetched or written.
+    /// Bytes of the batches that were acked, fetched or written, as they are stored.
     pub bytes: u64,
     pub records: u64,
+    /// The bytes of those records' keys and values, before compression.
+    #[serde(default)]
+    pub record_bytes: u64,
     pub requests: u64,
     /// The acked appends of each shard or broker that has a partition of the topic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -388,8 +386,8 @@ impl TrialRow {
         let (series, written) = (measured.series.as_ref(), whole.disk.map(|it| it.written_bytes));
         let slices = series.map_or(Vec::new(), |series| slices(series, &measured.samples));
         let rate = |seconds| Throughput::of(measured.bytes, measured.records, seconds);
-        let paid = |all| sustained_seconds(measured.bytes, &measured.accepted, &all);
-        let mut row = Self {
+        let paid = |all| rate(sustained_seconds(measured.bytes, &measured.accepted, &all));
+        Self {
             name: label.name,
             arm: label.arm,
             work: label.work,
@@ -400,12 +398,13 @@ impl TrialRow {
             seconds,
             bytes: measured.bytes,
             records: measured.records,
+            record_bytes: measured.bytes,
             requests: measured.requests,
             requests_by_shard: measured.requests_by_shard.clone(),
             placement: measured.placement.clone(),
             accepted: rate(seconds),
             drained: drained.map(|window| rate(window.wall.as_secs_f64())),
-            sustained: drained.map(paid).map(rate),
+            sustained: drained.map(paid),
             drain_seconds: drained.map(|window| window.wall.as_secs_f64() - seconds),
             latency: measured.latencies.summary(),
             ceiling: None,
@@ -446,11 +445,9 @@ impl TrialRow {
             slices,
             histogram: series.map(|_| measured.latencies.clone()),
             timeline: measured.timeline.clone(),
-            flags: measured.flags.clone(),
+            flags: measured.flags.iter().cloned().chain(memory_flag(&measured)).collect(),
             invalid: measured.why_invalid().into_iter().collect(),
-        };
-        row.label_memory(&measured);
-        row
+        }
     }
 
     /// An invalid row for a trial that could not be measured at all.
@@ -472,39 +469,39 @@ impl TrialRow {
         self.device_written.is_some_and(|all| self.others_written > (all / 10).max(1 << 20))
     }
 
-    /// Payload bytes per second until the last ack. Rows are compared by this.
+    /// Stored bytes per second until the last ack.
     pub fn rate(&self) -> f64 {
         self.accepted.bytes_per_s
     }
 
     /// The rate of the acks, or the lower one at which the drive keeps up with their write-back.
+    /// The `syncfs` after a short trial does not lower a fixed rate that the drive has kept.
     pub fn sustained(&self) -> Throughput {
-        self.sustained.unwrap_or(self.accepted)
+        self.sustained
+            .filter(|_| self.open.is_none() || self.outruns_drive())
+            .unwrap_or(self.accepted)
+    }
+
+    /// The sustained bytes per second of the records themselves, before compression.
+    pub fn throughput(&self) -> f64 {
+        self.sustained().bytes_per_s * self.record_share()
+    }
+
+    /// The bytes of the records for each stored byte. Rows of earlier versions lack them.
+    pub fn record_share(&self) -> f64 {
+        if self.record_bytes > 0 { self.record_bytes as f64 / self.bytes as f64 } else { 1.0 }
     }
 
     /// True if the acks were clearly faster than the drive, so that the page cache took the rest.
     pub fn outruns_drive(&self) -> bool {
         self.drain_seconds > Some(DRAIN_S_USUAL)
-            && self.sustained().bytes_per_s < self.rate() * SUSTAINED_SHARE_MIN
+            && self.sustained.is_some_and(|it| it.bytes_per_s < self.rate() * SUSTAINED_SHARE_MIN)
     }
 
     pub fn flag(&mut self, flag: impl Into<String>) {
         let flag = flag.into();
         if !self.flags.contains(&flag) {
             self.flags.push(flag);
-        }
-    }
-
-    /// Flags a buffered trial as having measured memory, if less than half of its bytes had reached
-    /// the device by the last ack.
-    fn label_memory(&mut self, measured: &RawMetrics) {
-        if measured.drained.is_none() || measured.bytes == 0 {
-            return;
-        }
-        match measured.accepted.disk {
-            Some(disk) if disk.written_bytes * 2 < measured.bytes => self.flag("into memory"),
-            Some(_) => {}
-            None => self.flag("unknown how much reached a device"),
         }
     }
 
@@ -530,6 +527,16 @@ impl TrialRow {
             self.flag("above its ceiling, so the ceiling loop shows no limit here");
         }
         self.ceiling = Some(CeilingShare { name: ceiling.name.clone(), percent });
+    }
+}
+
+/// Flags a buffered trial as having measured memory, if less than half of its bytes had reached the
+/// device by the last ack.
+fn memory_flag(measured: &RawMetrics) -> Option<String> {
+    measured.drained.filter(|_| measured.bytes > 0)?;
+    match measured.accepted.disk {
+        Some(disk) => (disk.written_bytes * 2 < measured.bytes).then(|| "into memory".into()),
+        None => Some("unknown how much reached a device".into()),
     }
 }
 

@@ -73,7 +73,7 @@ pub struct MixedTally {
     /// How much later than it could a producer sent each request.
     pub delay: Latencies,
     pub split: SplitLatencies<Latencies>,
-    /// CPU time of all load threads, and the seconds of the busiest one without its spinning.
+    /// CPU time of all load threads, and the seconds of the busiest one .
     pub load_cpu: Duration,
     pub busiest: ThreadTime,
     /// True if a fetch showed that the start of a log was deleted.
@@ -83,6 +83,11 @@ pub struct MixedTally {
 impl MixedTally {
     pub fn new(sliced_over: Option<Duration>) -> Self {
         Self { slices: sliced_over.map(LatencySeries::over), ..Self::default() }
+    }
+
+    /// The latencies until the acks, of a flow without consumers.
+    pub fn acks(&self) -> Latencies {
+        self.slices.as_ref().map_or_else(|| self.publish.clone(), LatencySeries::whole)
     }
 
     /// `now` and `due` are in nanoseconds since `start`.
@@ -243,9 +248,21 @@ pub fn mb_per_s(periods: &[Period]) -> f64 {
     mean(periods, |it| it.mb_per_s(it.acked.bytes))
 }
 
+/// The latencies of one of [`Timeline::intervals`]. They are compressed, because a run may have
+/// thousands.
+#[derive(Clone, Debug)]
+pub struct IntervalHistograms {
+    pub interval: usize,
+    pub publish: String,
+    pub end_to_end: String,
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Timeline {
     pub intervals: Vec<Period>,
+    /// The histograms of the intervals after the warm-up, which only `latencies.hlog` keeps.
+    #[serde(skip)]
+    pub histograms: Vec<IntervalHistograms>,
     /// Periods of ten seconds after the warm-up, as the OpenMessaging Benchmark has them.
     pub windows: Vec<Period>,
     pub phases: Vec<Period>,

@@ -148,8 +148,7 @@ pub struct CounterSnapshot {
 impl CounterSnapshot {
     /// The difference to `earlier`, which was read `seconds` before, and the latencies of the
     /// flushes since then.
-    pub fn since(&self, earlier: &Self, seconds: f64) -> (ServerCounters, Latencies) {
-        let writes = self.write.without(&earlier.write);
+    pub fn since(&self, earlier: &Self) -> (ServerCounters, Latencies) {
         let served = ServerCounters {
             records: self.records.saturating_sub(earlier.records),
             bytes: self.bytes.saturating_sub(earlier.bytes),
@@ -158,7 +157,6 @@ impl CounterSnapshot {
             write_path: Some(self.write_path.since(earlier.write_path)),
             journal_commits: self.journal_commits.saturating_sub(earlier.journal_commits),
             segments_rolled: self.segments_rolled.saturating_sub(earlier.segments_rolled),
-            writes_in_flight: writes.sum_s() / seconds.max(1e-9),
         };
         (served, self.flush.without(&earlier.flush))
     }
@@ -309,30 +307,6 @@ mod tests {
         assert_eq!(asked.join().unwrap(), Api::CreateTopic.to_wire());
         let (addr, _) = answer(Api::CreateTopic, &made);
         assert!(create_topic(addr, TOPIC, 3, &[]).unwrap_err().to_string().contains("2 of 3"));
-    }
-
-    #[test]
-    fn writes_in_flight_are_their_number_times_their_time() {
-        let writes = |count, us| {
-            let mut all = Latencies::default();
-            (0..count).for_each(|_| all.record(Duration::from_micros(us)));
-            all
-        };
-        let before = CounterSnapshot {
-            records: 10,
-            writes: 5,
-            write: writes(5, 900),
-            ..CounterSnapshot::default()
-        };
-        let mut write = writes(2000, 2000);
-        write.merge(&before.write);
-        let now =
-            CounterSnapshot { records: 4010, writes: 2005, write, ..CounterSnapshot::default() };
-        let (served, flushes) = now.since(&before, 1.0);
-        assert_eq!((served.writes, flushes.summary().n), (2000, 0));
-        assert!((served.writes_in_flight - 4.0).abs() < 0.01, "{served:?}");
-        assert_eq!(served.records_per_write(), Some(2.0));
-        assert_eq!(before.since(&before, 1.0).0.records_per_write(), None);
     }
 
     #[test]

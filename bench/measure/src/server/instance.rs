@@ -90,7 +90,7 @@ impl BenchTopic {
         let endpoints = match locations.first().map(|location| &location.log) {
             Some(PartitionRef::Kafka { topic, .. }) => {
                 let leaders: Vec<_> = locations.iter().map(|location| location.addr).collect();
-                kafka::endpoints(topic, &leaders, batches)?
+                kafka::endpoints(topic, &leaders, batches)
             }
             Some(PartitionRef::Ringlog(_)) => {
                 by_address(locations.iter().filter_map(handle)).into_iter().map(endpoint).collect()

@@ -32,6 +32,12 @@ pub fn confine_to(cpus: &[usize]) -> io::Result<()> {
     check(unsafe { libc::sched_setaffinity(0, size, &set) }.into()).map(|_| ())
 }
 
+/// Lets the calling thread's timers expire on time. By default the kernel may add 50 us to each.
+pub fn precise_timers() -> io::Result<()> {
+    // SAFETY: takes numbers only.
+    check(unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1, 0, 0, 0) }.into()).map(|_| ())
+}
+
 pub fn thread_cpu() -> Duration {
     cpu_clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }

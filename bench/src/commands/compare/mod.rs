@@ -4,23 +4,24 @@
 mod report;
 
 use std::path::Path;
+use std::process::ExitCode;
 use std::str::FromStr;
 
 use clap::Args;
 
-use super::flags::{CommonArgs, LimitArgs, TimeArgs};
-use super::{CommandOutput, Experiment, run_experiment, schedule};
-use crate::harness::workload::{Case, ConnectionArgs, ProduceWorkload, Workload};
-use crate::load::records::RecordSpec;
+use super::flags::ExperimentArgs;
+use super::sweep::Sweep;
+use super::{Experiment, question, run_experiment, schedule};
+use crate::harness::workload::{Case, Load, ProduceWorkload, Workload, with_default_rate};
 use crate::server::security::SecuritySpec;
 use crate::server::target::ServerSpec;
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
-use crate::units::parse_rate;
 
 const NAME_MAX: usize = 32;
 
 #[derive(Args, Clone, Debug)]
+#[command(mut_arg("rate", with_default_rate))]
 pub struct CompareArgs {
     /// One side: flags of a server ("--flush each"); another build of ringlog (its path, flags may
     /// follow); a running ringlog (HOST:PORT); or a Kafka broker (kafka:HOST:PORT). NAME= in front
@@ -39,28 +40,15 @@ pub struct CompareArgs {
     /// Settings for the topic that the benchmark creates on each side, such as "flush.policy=group"
     #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',')]
     pub topic_config: Vec<String>,
-    /// Records to send per second while latencies are measured
-    #[arg(long, default_value_t = 20_000.0, value_parser = parse_rate)]
-    pub rate: f64,
-    /// Number of records in each request; they form one batch
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub batch: u32,
-    /// Size of each record's value in bytes, or a range to draw it from, such as 100-2000
-    #[arg(long, default_value = "1024", value_name = "BYTES")]
-    pub record: crate::load::records::SizeRange,
+    /// Exit with code 3 if B is conclusively slower than A, or falls behind the rate
+    #[arg(long)]
+    pub check: bool,
     #[command(flatten)]
-    pub shape: ConnectionArgs,
-    /// Number of partitions of the topic
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub partitions: u32,
+    pub load: Load,
     #[command(flatten)]
     pub security: SecuritySpec,
     #[command(flatten)]
-    pub time: TimeArgs,
-    #[command(flatten)]
-    pub limits: LimitArgs,
-    #[command(flatten)]
-    pub common: CommonArgs,
+    pub set: ExperimentArgs,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -130,40 +118,57 @@ impl CompareArgs {
     }
 
     fn case(&self, side: &Contender, rate: Option<f64>) -> Case {
-        let records = RecordSpec { record: self.record, ..RecordSpec::plain(0, self.batch) };
-        let produce = ProduceWorkload::new(records, side.target.clone(), rate, self.shape);
-        let produce = ProduceWorkload { partitions: self.partitions, ..produce };
+        let produce = ProduceWorkload::new(self.load.at(rate), side.target.clone());
         Case::new(side.name.clone(), Workload::Produce(produce))
     }
 }
 
-pub fn main(flags: &CompareArgs) -> Result<(), String> {
-    let sides = flags.both()?;
-    let experiment = define(flags, &sides);
-    run_experiment(experiment, &flags.common, &flags.limits, |run| CommandOutput {
-        report: report::build(flags, &sides, run),
-        ..CommandOutput::default()
-    })
+pub fn main(flags: &CompareArgs, sweep: &Sweep) -> Result<ExitCode, String> {
+    let (sides, set) = (flags.both()?, &flags.set);
+    let mut experiment = define(flags, &sides);
+    if sweep.is_single() {
+        return run_experiment(experiment, &set.common, &set.limits, |run| {
+            report::build(flags, &sides, run)
+        });
+    }
+    // A sweep is a question in which each row of B has that of A as its baseline.
+    let mut cases = Vec::new();
+    for (variant, own) in sweep.each::<CompareArgs>() {
+        let sides = own.both()?;
+        for rate in [own.load.rate, None] {
+            let [one, other] =
+                sides.each_ref().map(|it| variant.case(&it.name, own.case(it, rate).workload));
+            // The peak does not depend on the rate, so a list of rates has it once.
+            if !cases.iter().any(|it: &Case| it.name == one.name && it.workload == one.workload) {
+                cases.extend(
+                    [Case { against: Some(one.name.clone()), ..other }, one].into_iter().rev(),
+                );
+            }
+        }
+    }
+    experiment.plan = question::plan(cases, experiment.plan.cases[0].span);
+    run_experiment(experiment, &set.common, &set.limits, question::output)
 }
 
 pub(super) fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
-    let seconds = flags.time.seconds.unwrap_or(1.0);
-    let span = flags.limits.span(seconds);
+    let (set, rate) = (&flags.set, flags.load.rate);
+    let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
     let mut plan = TrialPlan::default();
     for side in sides {
-        for rate in [Some(flags.rate), None] {
+        for rate in [rate, None] {
             plan.cases.push(PlannedCase::new(flags.case(side, rate), span, 2));
         }
     }
     let [one, other] = sides;
     let pair = |rate, metric| (flags.case(other, rate), flags.case(one, rate), metric);
-    plan.pairs = vec![pair(Some(flags.rate), Metric::P50), pair(None, Metric::Throughput)];
+    plan.pairs = vec![pair(rate, Metric::P50), pair(None, Metric::Throughput)];
     Experiment {
         name: "compare".into(),
         question: format!("Which is faster, '{}' or '{}'?", one.name, other.name),
         plan,
-        schedule: schedule(&flags.time, &flags.common),
-        rate: Some(flags.rate),
+        schedule: schedule(&set.time, &set.common),
+        rate,
+        is_checked: flags.check,
         avoids_page_reports: true,
         ..Experiment::default()
     }

@@ -1,15 +1,15 @@
 //! The report of `compare`: sentences, a table and charts.
 
 use super::{CompareArgs, Contender};
-use crate::commands::RunResults;
 use crate::commands::values::{
-    INCONCLUSIVE_LEGEND, METHOD, RowPair, bars, cell, is_overloaded, latency_chart, missing, value,
+    INCONCLUSIVE_LEGEND, METHOD, RowPair, TOO_FEW_FOR_P99, bars, cell, is_overloaded,
+    latency_chart, load_text, missing, value,
 };
+use crate::commands::{CommandOutput, RunResults};
 use crate::harness::workload::Case;
 use crate::report::ratio::{Comparison, Ratio, noun};
 use crate::report::{Chart, LineChart, ReportTable, RunReport, Sentence, TableColumn, TableRow};
 use crate::stats::ratio::Certainty;
-use crate::text::thousands;
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
 
@@ -42,15 +42,16 @@ fn compare(side: &Loads, other: &Loads, trials: TrialSet<'_>) -> Option<Comparis
     Comparison::of(ratios)
 }
 
-pub fn build(flags: &CompareArgs, sides: &[Contender; 2], run: &RunResults<'_>) -> RunReport {
+pub fn build(flags: &CompareArgs, sides: &[Contender; 2], run: &RunResults<'_>) -> CommandOutput {
     let trials = run.trial_set();
     let sides = sides.each_ref().map(|side| Loads {
         name: side.name.clone(),
-        paced: flags.case(side, Some(flags.rate)),
+        paced: flags.case(side, flags.load.rate),
         peak: flags.case(side, None),
     });
     // The better side is the subject of the sentences.
     let second = compare(&sides[1], &sides[0], trials);
+    let missed = regression(second.as_ref(), &sides, trials);
     let best = usize::from(second.is_some_and(|it| it.primary.is_better()));
     let comparison = compare(&sides[best], &sides[1 - best], trials);
     let mut sentences = match &comparison {
@@ -71,14 +72,15 @@ pub fn build(flags: &CompareArgs, sides: &[Contender; 2], run: &RunResults<'_>) 
     let peaks = sides.each_ref().map(|side| (side.name.clone(), &side.peak));
     let peaks = bars(trials, Metric::Throughput, &peaks).map(Chart::Bars);
     let curves = curves(flags, [&sides[best], &sides[1 - best]], trials);
-    RunReport {
+    let lacks_p99 = sides.iter().any(|it| value(trials, &it.paced, Metric::P99).is_none());
+    let report = RunReport {
         asked: format!(
-            "{} records/s of {} bytes, {} per request, {} connections; then at full load.",
-            thousands(flags.rate as i64),
-            String::from(flags.record),
-            flags.batch,
-            flags.shape.connections
-        ),
+            "{} The peak is that of a closed loop, with its write-back. {}",
+            load_text(&flags.load, &trials.valid(&sides[0].paced)),
+            if lacks_p99 { TOO_FEW_FOR_P99 } else { "" }
+        )
+        .trim_end()
+        .into(),
         sentences,
         table,
         next: vec![Sentence::new(
@@ -88,7 +90,23 @@ pub fn build(flags: &CompareArgs, sides: &[Contender; 2], run: &RunResults<'_>) 
         charts: [Chart::Curves(curves)].into_iter().chain(peaks).collect(),
         method: vec![METHOD.into()],
         ..RunReport::default()
+    };
+    CommandOutput { report, missed, ..CommandOutput::default() }
+}
+
+/// Says how the second side is worse than the first. `comparison` has its ratios to that one.
+fn regression(
+    comparison: Option<&Comparison>,
+    [one, other]: &[Loads; 2],
+    trials: TrialSet<'_>,
+) -> Option<String> {
+    if is_overloaded(trials, &other.paced) {
+        return Some(format!("'{}' does not keep up with the rate", other.name));
     }
+    let mut ratios =
+        comparison.into_iter().flat_map(|it| [&it.primary].into_iter().chain(&it.secondary));
+    let worse = ratios.find(|it| it.is_regression())?;
+    Some(format!("'{}' has {} of '{}'", other.name, worse.phrase(), one.name))
 }
 
 /// The headline, the metrics that it leaves out, and the confidence interval of its first ratio.
@@ -122,7 +140,7 @@ fn table(sides: &[Loads; 2], trials: TrialSet<'_>) -> ReportTable {
         let values = [
             value(trials, &side.paced, Metric::P50),
             value(trials, &side.paced, Metric::P99),
-            trials.median(&side.peak, |row| Some(row.accepted.records_per_s)),
+            trials.median(&side.peak, |row| Some(row.sustained().records_per_s)),
             value(trials, &side.paced, Metric::Cpu),
         ];
         TableRow::new(side.name.clone(), values.map(cell).to_vec())
@@ -144,7 +162,7 @@ fn table(sides: &[Loads; 2], trials: TrialSet<'_>) -> ReportTable {
 fn curves(flags: &CompareArgs, sides: [&Loads; 2], trials: TrialSet<'_>) -> LineChart {
     let cases = sides.map(|side| (side.name.clone(), &side.paced));
     LineChart {
-        note: format!("{} records/s.", thousands(flags.rate as i64)),
+        note: format!("Load: {}.", flags.load.describe()),
         up: "milliseconds until the ack".into(),
         ..latency_chart(trials, "Latency until the ack, by percentile", cases)
     }

@@ -4,6 +4,9 @@ use super::results::{FlushResults, PolicyResult};
 
 /// Another policy ranks above the server's default only if its latency is below this share.
 const CLEARLY_LOWER: f64 = 0.5;
+/// An alternative replaces a load that meets the limits only if the drive then writes less than
+/// this share.
+const CLEARLY_LESS_WEAR: f64 = 0.75;
 /// At most this many policies get a long run.
 const HOLDS_MAX: usize = 2;
 
@@ -52,14 +55,21 @@ pub fn ranking(results: &FlushResults) -> Vec<&PolicyResult> {
 
 /// The policies whose steps promise to meet the limits: the safest first, then the server's
 /// default, then by their rank. One good round is enough for the default, so that chance does not
-/// replace it.
+/// replace it. Under the default, the load that wears the drive least comes first.
 fn promising(results: &FlushResults) -> Vec<&PolicyResult> {
     let mut all = ranking(results);
     all.retain(|it| {
-        let p99_ms = if it.policy.is_default() { it.steps.p99.low } else { it.steps.p99.high };
+        let is_usual = it.policy.is_default() && it.policy.alternative.is_none();
+        let p99_ms = if is_usual { it.steps.p99.low } else { it.steps.p99.high };
         it.is_safe && it.steps.keeps_up && p99_ms <= it.limit_ms
     });
-    all.sort_by_key(|it| (it.policy.loss(), !it.policy.is_default()));
+    let wear = |it: &PolicyResult| match (it.policy.is_default(), &it.policy.alternative) {
+        (false, _) => 0.0,
+        (true, None) => it.wear.unwrap_or(0.0) * CLEARLY_LESS_WEAR,
+        (true, Some(_)) => it.wear.unwrap_or(f64::MAX),
+    };
+    let class = |it: &PolicyResult| (it.policy.loss(), !it.policy.is_default());
+    all.sort_by(|a, b| class(a).cmp(&class(b)).then(wear(a).total_cmp(&wear(b))));
     all
 }
 

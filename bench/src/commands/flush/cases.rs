@@ -7,21 +7,31 @@ use super::FlushArgs;
 use super::policy::Policy;
 use crate::commands::sizing::LARGE_WRITES;
 use crate::harness::workload::{
-    Case, CeilingLoop, CeilingWorkload, ConnectionArgs, MixedLoad, ProduceWorkload,
-    RestartWorkload, Workload,
+    Case, CeilingLoop, CeilingWorkload, Load, MixedLoad, ProduceWorkload, RestartWorkload, Workload,
 };
+use crate::load::records::RecordSpec;
 use crate::server::target::ServerSpec;
 
 pub const DRIVE_ALONE: &str = "drive alone";
 /// The number of rates beside the user's, unless the user names them.
 const OTHER_RATES: usize = 4;
+/// A round rate differs from the user's by more than this factor.
+const APART_MIN: f64 = 1.2;
 /// The rates reach down to at least this share of the highest one.
 const LOWEST_SHARE: f64 = 0.05;
 
+/// The policies under the user's load, and then the safe ones under each alternative.
 pub fn policies(flags: &FlushArgs) -> Vec<Policy> {
-    let mut all =
-        if flags.arms.is_empty() { Policy::built_in(flags.partitions) } else { flags.arms.clone() };
+    let mut all = if flags.arms.is_empty() {
+        Policy::built_in(flags.load.partitions)
+    } else {
+        flags.arms.clone()
+    };
     all.extend(flags.remote.as_ref().map(|remote| remote.advised.clone()));
+    let safe: Vec<Policy> = all.iter().filter(|it| it.loss() <= flags.max_loss).cloned().collect();
+    for alternative in &flags.alternatives {
+        all.extend(safe.iter().map(|it| it.under(alternative)));
+    }
     all
 }
 
@@ -30,14 +40,15 @@ pub fn policies(flags: &FlushArgs) -> Vec<Policy> {
 pub fn rates(flags: &FlushArgs, highest: f64) -> Vec<f64> {
     let mut rates = flags.rates.clone();
     if rates.is_empty() {
-        let lowest = (flags.rate / 2.0).min(highest * LOWEST_SHARE);
+        let lowest = (flags.rate() / 2.0).min(highest * LOWEST_SHARE);
         let round = (0..9).flat_map(|power| [1.0, 2.0, 5.0].map(|it| it * 10f64.powi(power)));
-        let round = round.filter(|rate| (lowest..=highest).contains(rate) && *rate != flags.rate);
+        let is_apart = |rate: f64| (rate / flags.rate()).ln().abs() > APART_MIN.ln();
+        let round = round.filter(|rate| (lowest..=highest).contains(rate) && is_apart(*rate));
         let round: Vec<f64> = round.collect();
         let at = |step: usize| (step * round.len().saturating_sub(1)).div_ceil(OTHER_RATES - 1);
         rates.extend((0..OTHER_RATES).filter_map(|step| round.get(at(step))));
     }
-    rates.push(flags.rate);
+    rates.push(flags.rate());
     rates.sort_by(f64::total_cmp);
     rates.dedup();
     rates
@@ -54,41 +65,29 @@ pub struct PolicyLoad<'a> {
 
 impl<'a> PolicyLoad<'a> {
     pub fn new(flags: &'a FlushArgs, policy: &'a Policy) -> Self {
-        Self { flags, policy, window: flags.shape.window }
+        Self { flags, policy, window: policy.load(flags).shape.window }
     }
 
     /// Without a rate, the load is a closed loop.
     pub fn at(self, rate: Option<f64>) -> Case {
         let Self { flags, policy, window } = self;
-        let remote = flags.remote.as_ref().filter(|remote| remote.advised == *policy);
+        let remote = flags.remote.as_ref().filter(|remote| remote.advised.flags == policy.flags);
         let target = ServerSpec::with_flags(&remote.map_or(policy, |it| &it.measured).flags);
-        let shape = ConnectionArgs { window, ..flags.shape };
-        let produce = ProduceWorkload::new(flags.records.clone(), target, rate, shape);
-        let (poisson, partitions) = (flags.poisson, flags.partitions);
-        let mixed = Some(self.step(rate));
-        let produce = ProduceWorkload { poisson, partitions, mixed, ..produce };
-        Case::new(policy.row_name(), Workload::Produce(produce))
-    }
-
-    /// A load of `--also`, whose flags replace those of the user's load.
-    pub fn also(self, more: &str) -> Result<Case, String> {
-        let base = Self::new(self.flags, self.policy).at(Some(self.flags.rate));
-        let mut workload =
-            base.workload.with(more).map_err(|why| format!("--also \"{more}\": {why}"))?;
-        if let Workload::Produce(other) = &mut workload
-            && other.by.is_default()
-        {
-            let in_flight = self.window * self.flags.shape.connections;
-            other.shape.window = other.shape.window.max(in_flight / other.shape.connections);
-            other.mixed = Some(self.step(other.rate));
+        let mut load = policy.load(flags).at(rate);
+        // The window of a producer that lingers decides its batches, so that stays the user's.
+        if rate.is_none() || load.linger.is_none() {
+            load.shape.window = window;
         }
-        Ok(Case::new(format!("{} {more}", base.name), workload))
+        let produce =
+            ProduceWorkload { mixed: Some(self.step(rate)), ..ProduceWorkload::new(load, target) };
+        Case::new(policy.label(), Workload::Produce(produce))
     }
 
     pub fn restart(self) -> Case {
         let target = ServerSpec::with_flags(self.policy.flags.clone());
-        let workload = Workload::Restart(RestartWorkload { target, log: 256 << 20 });
-        Case::new(self.policy.row_name(), workload)
+        let workload =
+            Workload::Restart(RestartWorkload { load: Load::default(), target, log: 256 << 20 });
+        Case::new(self.policy.label(), workload)
     }
 
     fn step(self, rate: Option<f64>) -> MixedLoad {
@@ -99,8 +98,13 @@ impl<'a> PolicyLoad<'a> {
 
 /// The user's records at a rate, committed to the drive without a server.
 pub fn drive_at(flags: &FlushArgs, rate: f64) -> Case {
-    let plain = CeilingWorkload::plain(CeilingLoop::Dsync, flags.records.clone(), flags.shape);
-    Case::new(DRIVE_ALONE, Workload::Ceiling(CeilingWorkload { rate: Some(rate), ..plain }))
+    // One commit takes a whole request, however many partitions that has.
+    let batch = flags.load.request_records() as u32;
+    let load = Load::closed(RecordSpec { batch, ..flags.load.records.clone() }, flags.load.shape);
+    Case::new(
+        DRIVE_ALONE,
+        Workload::Ceiling(CeilingWorkload::plain(CeilingLoop::Dsync, load.at(Some(rate)))),
+    )
 }
 
 /// The write bandwidth of the drives, by so many jobs.

@@ -21,7 +21,11 @@ pub fn all(
     advice: Advice<'_>,
 ) -> Vec<Chart> {
     let Some(subject) = advice.subject() else { return Vec::new() };
-    let mut candidates: Vec<&PolicyResult> = results.candidates.iter().collect();
+    let mut candidates: Vec<&PolicyResult> = results
+        .candidates
+        .iter()
+        .filter(|it| it.policy.alternative.is_none() || it.index == subject.index)
+        .collect();
     // The policy that the titles are about comes first, so that it is always drawn.
     candidates.sort_by_key(|candidate| candidate.policy != subject.policy);
     let painter = Painter { flags, data, candidates, subject, advice };
@@ -55,7 +59,7 @@ impl Painter<'_> {
             note: format!(
                 "Measured latencies at {}. A line that enters the shaded corner breaks the limit. \
                  Only a policy that had the long run shows rare delays.",
-                load(self.flags)
+                load(self.flags, self.subject)
             ),
             spoken: format!("p99: {}.", each_p99.join(", ")),
             up: "milliseconds until the ack".into(),
@@ -70,7 +74,7 @@ impl Painter<'_> {
         }
     }
 
-    /// Returns `None` if the policy of the title has no curve.
+    /// Returns `None` if no policy has a curve.
     fn by_rate(&self) -> Option<LineChart> {
         let line = |name: String| {
             let points = self.data.curve(&name, P99);
@@ -81,7 +85,7 @@ impl Painter<'_> {
         };
         let mut lines: Vec<ChartLine> =
             self.candidates.iter().map(|it| line(it.policy.label())).collect();
-        if lines[0].points.len() < RATES_MIN {
+        if lines.iter().all(|line| line.points.len() < RATES_MIN) {
             return None;
         }
         // A chart has room for six lines, so those with the fewest points come last.
@@ -91,7 +95,10 @@ impl Painter<'_> {
         let (label, limit_ms) = (self.subject.policy.label(), self.flags.p99);
         let title = match self.subject.highest_within_limit().map(|rate| thousands(rate as i64)) {
             Some(rate) => format!("'{label}' keeps a p99 of {limit_ms} ms at {rate} records/s"),
-            None => format!("'{label}' breaks a p99 of {limit_ms} ms at {}", load(self.flags)),
+            None => format!(
+                "'{label}' breaks a p99 of {limit_ms} ms at {}",
+                load(self.flags, self.subject)
+            ),
         };
         Some(LineChart {
             name: "by-rate".into(),
@@ -101,7 +108,7 @@ impl Painter<'_> {
             up: "p99 in milliseconds".into(),
             scale: AxisScale::Rates,
             limit: Some(LimitLine { value: limit_ms, name: format!("over {limit_ms} ms") }),
-            asked: Some(self.flags.rate),
+            asked: Some(self.flags.rate()),
             lines,
             ..LineChart::default()
         })
@@ -124,14 +131,16 @@ impl Painter<'_> {
         };
         let bars = ascending(self.candidates.iter().filter_map(bar));
         let worst = bars.last().filter(|bar| bar.value > 0.0)?;
-        let mut note =
-            format!("The most records seen written but not durable, at {}.", load(self.flags));
+        let mut note = format!(
+            "The most records seen written but not durable, at {}.",
+            load(self.flags, self.subject)
+        );
         for candidate in bounded {
             let Some(records) = candidate.exposed_records else { continue };
             note.push_str(&format!(
                 " With '{}' that is {} ms of the load; its setting allows {} of acks.",
                 candidate.policy.label(),
-                rounded(records / self.flags.rate * 1e3),
+                rounded(records / self.flags.rate() * 1e3),
                 Loss::most_of(candidate.policy.setting())
             ));
         }
@@ -154,7 +163,7 @@ impl Painter<'_> {
 
     fn write_amplification(&self) -> Option<BarChart> {
         let times = |it: &PolicyResult| {
-            let own = Subject::new(it.policy.label(), Some(self.flags.rate));
+            let own = Subject::new(it.policy.label(), Some(it.own.rate));
             self.data.value(&own, AMPLIFICATION).filter(|times| *times > 0.0)
         };
         let bar = |it: &&PolicyResult| times(it).map(|times| self.bar(it, times, rounded(times)));

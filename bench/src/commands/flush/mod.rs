@@ -26,10 +26,10 @@ use serde_json::{Value, json};
 
 use super::bucket::BucketArgs;
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
+use super::sweep::{self, Setting, Sweep};
 use super::{CommandOutput, Experiment, run_experiment, schedule};
-use crate::harness::workload::ConnectionArgs;
+use crate::harness::workload::{Load, with_default_rate};
 use crate::load::bucket::BenchPrefix;
-use crate::load::records::RecordSpec;
 use crate::report::RunReport;
 use crate::server::target::Loss;
 use crate::trials::Trial;
@@ -38,18 +38,15 @@ use crate::trials::search::SIZING;
 use crate::units::{parse_ms, parse_rate};
 use advice::{Advice, advise};
 use cases::PolicyLoad;
-use policy::Policy;
+use policy::{Alternative, Policy};
 use results::FlushResults;
 use trials::{RowTrials, Steps};
 
-const LIMITS_NOT_MET: u8 = 3;
 const BUDGET_S: f64 = 300.0;
 
 #[derive(Args, Clone, Debug)]
+#[command(mut_arg("rate", with_default_rate))]
 pub struct FlushArgs {
-    /// Records per second in your load
-    #[arg(long, default_value_t = 10_000.0, value_parser = parse_rate)]
-    pub rate: f64,
     /// The longest p99 that you accept, from the moment a record is due until its ack
     #[arg(long, default_value = "10ms", value_parser = parse_ms, value_name = "TIME")]
     pub p99: f64,
@@ -57,27 +54,25 @@ pub struct FlushArgs {
     #[arg(long, value_enum, default_value_t = Loss::None)]
     pub max_loss: Loss,
     #[command(flatten)]
-    pub records: RecordSpec,
-    #[command(flatten)]
-    pub shape: ConnectionArgs,
-    /// Number of partitions of the topic
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub partitions: u32,
+    pub load: Load,
     /// A name for a policy, and the server's flags for it; give this flag once for each policy
-    /// [default: group with the journal and with fdatasync, each, dsync, interval:10ms, os]
+    /// [default: group as it is, with direct I/O and with its other flush method; each; dsync with
+    /// direct I/O; interval:10ms; os]
     #[arg(long = "arm", value_name = "NAME=FLAGS")]
     pub arms: Vec<Policy>,
-    /// Another load to measure at the same rate, such as "--record 100 --batch 10" or
-    /// "--connections 64 --partitions 100"; give this flag once for each load
+    /// A change of the load that you would accept, such as "--codec lz4 --linger 5ms"; give this
+    /// flag once for each. The further values of a list in a flag of the load are such changes too
     #[arg(long, value_name = "FLAGS", allow_hyphen_values = true)]
     pub also: Vec<String>,
     /// The rates of the steps beside --rate, in records per second [default: four round ones, up to
     /// the highest peak]
     #[arg(long, value_name = "RATE", value_delimiter = ',', value_parser = parse_rate)]
     pub rates: Vec<f64>,
-    /// Send records at random times, not evenly spaced
-    #[arg(long)]
-    pub poisson: bool,
+    #[arg(skip)]
+    alternatives: Vec<Alternative>,
+    /// The flags that tell the load from the alternatives of a list.
+    #[arg(skip)]
+    own_flags: String,
     /// Exit with code 3 if no policy meets the limits
     #[arg(long)]
     pub check: bool,
@@ -100,7 +95,48 @@ struct RemotePolicy {
     measured: Policy,
 }
 
-pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
+impl FlushArgs {
+    pub fn rate(&self) -> f64 {
+        self.load.rate.expect("the flag has a default")
+    }
+
+    /// Adds the loads of `--also`, and all variants of a list but the first.
+    fn with_alternatives(&self, sweep: &Sweep) -> Result<Self, String> {
+        sweep.only(Load::has_flag, "give each server an --arm")?;
+        let listed = sweep.each::<Self>().skip(1);
+        let mut alternatives = Vec::from_iter(
+            listed.map(|(it, own)| Alternative { flags: it.flags(), load: own.load }),
+        );
+        let (first, _) = &sweep.variants[0];
+        // These three may have other defaults here than in a load by itself.
+        let own = [
+            ("rate", self.rate()),
+            ("partitions", self.load.partitions.into()),
+            ("connections", self.load.shape.connections.into()),
+        ];
+        let own = sweep::overridden(
+            own.map(|(name, value)| Setting::new(name, value)).into(),
+            &first.settings,
+        );
+        for flags in &self.also {
+            let names = flags.split([' ', '=']).filter_map(|word| word.strip_prefix("--"));
+            let replaced = Vec::from_iter(names.map(|name| Setting::new(name, false)));
+            let mut kept = sweep::overridden(own.clone(), &replaced);
+            kept.retain(|it| Load::has_flag(&it.name));
+            let words = Vec::from_iter(
+                sweep::expand(&kept)?[0].words().chain(flags.split_whitespace().map(String::from)),
+            );
+            let load = Load::parse(words)
+                .and_then(|it| it.rate.map(|_| it).ok_or("it needs a fixed rate".into()));
+            let load = load.map_err(|why| format!("--also \"{flags}\": {why}"))?;
+            alternatives.push(Alternative { flags: flags.clone(), load });
+        }
+        Ok(Self { alternatives, own_flags: first.flags(), ..self.clone() })
+    }
+}
+
+pub fn main(flags: &FlushArgs, sweep: &Sweep) -> Result<ExitCode, String> {
+    let flags = &flags.with_alternatives(sweep)?;
     let Some(bucket) = flags.bucket.checked()? else { return run(flags) };
     let prefix =
         BenchPrefix::open(&bucket).map_err(|error| format!("--remote {}: {error}", bucket.url))?;
@@ -112,32 +148,32 @@ pub fn main(flags: &FlushArgs) -> Result<ExitCode, String> {
     ended
 }
 
-pub(super) fn define(flags: &FlushArgs) -> Result<Experiment, String> {
+pub(super) fn define(flags: &FlushArgs) -> Experiment {
     let (mut plan, span) = (TrialPlan::default(), flags.limits.span(steps::round_s(flags)));
-    for policy in &cases::policies(flags) {
-        let load = PolicyLoad::new(flags, policy);
-        flags.also.iter().try_for_each(|more| load.also(more).map(drop))?;
-        plan.cases.push(PlannedCase::new(load.at(None), span, 1));
+    for policy in cases::policies(flags).iter().filter(|it| it.alternative.is_none()) {
+        plan.cases.push(PlannedCase::new(PolicyLoad::new(flags, policy).at(None), span, 1));
     }
-    Ok(Experiment {
+    Experiment {
         name: "flush".into(),
         question: "Which flush policy should I use on this disk, for this load?".into(),
         plan,
         schedule: schedule(&flags.time.or_budget(BUDGET_S), &flags.common),
-        rate: Some(flags.rate),
+        rate: flags.load.rate,
         shows_stalls: true,
         avoids_page_reports: true,
         is_stepped: true,
         pays_write_back: true,
+        is_checked: flags.check,
         ..Experiment::default()
-    })
+    }
 }
 
 /// The cases that the advice rests on: each policy at the user's rate.
 fn measured_plan(flags: &FlushArgs, steps: &Steps) -> TrialPlan {
     let planned = |(policy, own): (&Policy, &RowTrials)| {
-        let tried = own.steps.iter().find(|it| it.case.workload.rate() == Some(flags.rate));
-        let untried = || PolicyLoad::new(flags, policy).at(Some(flags.rate));
+        let rate = Some(policy.rate(flags));
+        let tried = own.steps.iter().find(|it| it.case.workload.rate() == rate);
+        let untried = || PolicyLoad::new(flags, policy).at(rate);
         let case = tried.map_or_else(untried, |trial| trial.case.clone());
         PlannedCase::new(case, flags.limits.span(steps.step_s), 1)
     };
@@ -153,19 +189,18 @@ fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
             "--max-loss remote needs an object store: add --remote s3://BUCKET/PREFIX".into()
         );
     }
-    let mut experiment = define(flags)?;
+    let mut experiment = define(flags);
     let steps = Rc::new(OnceCell::new());
     let (own, measured, seed) = (flags.clone(), Rc::clone(&steps), experiment.schedule.seed);
     experiment.search = Some(Box::new(move |trials, plan, hardware| {
         *plan =
             measured_plan(&own, measured.get_or_init(|| steps::run(&own, trials, hardware, seed)));
     }));
-    let mut meets_limits = false;
     run_experiment(experiment, &flags.common, &flags.limits, |run| {
         let steps = steps.get().expect("the steps come first");
         let results = FlushResults::new(flags, steps);
         let advice = advise(&results);
-        meets_limits = advice.recommended().is_some();
+        let missed = advice.recommended().is_none().then(|| results.refusal().to_lowercase());
         let report = build(flags, &results, steps, advice);
         let bursts = run.searched.iter().filter(|trial| trial.case.name != SIZING);
         let details = json!({
@@ -173,9 +208,8 @@ fn run(flags: &FlushArgs) -> Result<ExitCode, String> {
             "search": bursts.map(burst_json).collect::<Vec<_>>(),
             "answer": details(flags, &report, &results, advice),
         });
-        CommandOutput { report, details, ..CommandOutput::default() }
-    })?;
-    Ok(if flags.check && !meets_limits { LIMITS_NOT_MET.into() } else { ExitCode::SUCCESS })
+        CommandOutput { report, details, missed, ..CommandOutput::default() }
+    })
 }
 
 fn build(
@@ -186,10 +220,10 @@ fn build(
 ) -> RunReport {
     let data = results.data(flags);
     RunReport {
-        asked: sentences::question(flags),
+        asked: sentences::question(flags, steps, advice),
         sentences: sentences::all(flags, results, steps, advice),
         table: table::table(flags, results, &data, advice),
-        notes: sentences::notes(flags, results, steps),
+        notes: sentences::notes(flags, results, steps, advice),
         next: sentences::command(results, advice).into_iter().collect(),
         charts: charts::all(flags, results, &data, advice),
         method: sentences::method(flags, results, steps),
@@ -204,7 +238,7 @@ fn plan(flags: &FlushArgs, steps: &Steps) -> Value {
     let rounds = steps.policies.iter().map(|own| own.peaks.len()).max().unwrap_or(0);
     json!({
         "arms": arms, "rates": steps.rates, "rounds": rounds, "seconds": steps.step_s,
-        "aside_seconds": 0.0, "left_out": [], "partitions": flags.partitions,
+        "aside_seconds": 0.0, "left_out": [], "partitions": flags.load.partitions,
     })
 }
 
@@ -220,8 +254,8 @@ fn burst_json(trial @ Trial { case, row }: &Trial) -> Value {
     })
 }
 
-/// The JSON field `details.answer`. Its `policy` is `group` for either flush method, and `flags`
-/// names the method.
+/// The JSON field `details.answer`. Its `policy` is `group` for each variant of that, which
+/// `flags` tells apart.
 fn details(
     flags: &FlushArgs,
     report: &RunReport,
@@ -234,8 +268,9 @@ fn details(
     json!({
         "policy": recommended.map(|policy| &policy.name),
         "flags": recommended.map(|policy| &policy.flags),
-        "meets_limits": recommended.is_some(),
-        "nearest": nearest.map(|candidate| candidate.policy.row_name()),
+        "load_flags": recommended.map(|policy| policy.load_flags(flags)),
+    "meets_limits": recommended.is_some(),
+        "nearest": nearest.map(|candidate| candidate.policy.label()),
         "text": text.collect::<Vec<_>>().join(" "),
         "candidates": results.candidates.iter().map(|it| it.json(flags)).collect::<Vec<_>>(),
     })

@@ -2,43 +2,55 @@
 
 use std::str::FromStr;
 
+use super::FlushArgs;
+use crate::harness::workload::Load;
 use crate::load::bucket::BucketSpec;
 use crate::server::target::{Loss, REMOTE_ACKS, ServerSpec, flag_value};
 
 /// The longest name that fits into the table.
 const NAME_MAX: usize = 14;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Policy {
     pub name: String,
     pub flags: String,
-    /// The flush method, for built-in policies that share their name.
-    method: Option<Method>,
+    /// How a built-in policy differs from the server's defaults.
+    variant: Option<&'static str>,
+    /// The policy is measured under this load, in place of the user's own.
+    pub alternative: Option<Alternative>,
 }
 
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-struct Method {
-    name: &'static str,
-    /// Whether `--flush-method auto` uses this method for the load, on ext4 and XFS.
-    is_default: bool,
+/// Another load that the user would accept, and the flags in which it differs.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Alternative {
+    pub flags: String,
+    pub load: Load,
 }
 
 impl Policy {
-    /// The policies that are compared unless the user names others.
+    fn new(name: &str, flags: impl Into<String>) -> Self {
+        Self { name: name.into(), flags: flags.into(), variant: None, alternative: None }
+    }
+
+    /// The policies that are compared unless the user names others. `--flush-method auto` takes the
+    /// journal for several partitions, so only the other method gets a row of its own.
     pub fn built_in(partitions: u32) -> Vec<Self> {
-        let plain =
-            |name: &str, flags: &str| Self { name: name.into(), flags: flags.into(), method: None };
-        let group = |name, is_default| Self {
-            method: Some(Method { name, is_default }),
-            ..plain("group", &format!("--flush group --flush-method {name}"))
+        let direct = |name| Self {
+            variant: Some("direct"),
+            ..Self::new(name, format!("--flush {name} --io direct"))
         };
+        let method = if partitions > 1 { "fdatasync" } else { "journal" };
         vec![
-            group("journal", partitions > 1),
-            group("fdatasync", partitions == 1),
-            plain("each", "--flush each"),
-            plain("dsync", "--flush dsync --io direct"),
-            plain("interval:10ms", "--flush interval:10ms"),
-            plain("os", "--flush os"),
+            Self::new("group", "--flush group"),
+            direct("group"),
+            Self {
+                variant: Some(method),
+                ..Self::new("group", format!("--flush group --flush-method {method}"))
+            },
+            Self::new("each", "--flush each"),
+            direct("dsync"),
+            Self::new("interval:10ms", "--flush interval:10ms"),
+            Self::new("os", "--flush os"),
         ]
     }
 
@@ -46,25 +58,35 @@ impl Policy {
     pub fn remote(bucket: &BucketSpec) -> Self {
         let flags =
             format!("--flush group --topic-default {REMOTE_ACKS} {}", bucket.server_flags());
-        Self { name: "remote.acks".into(), flags, method: None }
+        Self::new("remote.acks", flags)
     }
 
-    /// The name in the table and in charts: "group (journal)".
+    /// The name of the server's flags: "group (direct)".
+    pub fn server_label(&self) -> String {
+        self.variant.map_or(self.name.clone(), |variant| format!("{} ({variant})", self.name))
+    }
+
+    /// The name in the table, in charts and in the trials: "group (direct) --linger 5ms".
     pub fn label(&self) -> String {
-        match self.method {
-            Some(method) => format!("{} ({})", self.name, method.name),
-            None => self.name.clone(),
-        }
+        let flags = self.alternative.as_ref().map_or("", |it| &it.flags);
+        format!("{} {flags}", self.server_label()).trim_end().into()
     }
 
-    /// The name of its trials in JSON. Scripts look for `group`, which is the default method.
-    pub fn row_name(&self) -> String {
-        if self.method.is_some_and(|it| it.is_default) { self.name.clone() } else { self.label() }
+    pub fn load<'a>(&'a self, flags: &'a FlushArgs) -> &'a Load {
+        self.alternative.as_ref().map_or(&flags.load, |it| &it.load)
     }
 
-    /// The flush method that the name alone does not tell.
-    pub fn method(&self) -> Option<&'static str> {
-        self.method.map(|method| method.name)
+    /// The flags that tell its load from the others; empty for the user's own without a list.
+    pub fn load_flags<'a>(&'a self, flags: &'a FlushArgs) -> &'a str {
+        self.alternative.as_ref().map_or(&flags.own_flags, |it| &it.flags)
+    }
+
+    pub fn under(&self, alternative: &Alternative) -> Self {
+        Self { alternative: Some(alternative.clone()), ..self.clone() }
+    }
+
+    pub fn rate(&self, flags: &FlushArgs) -> f64 {
+        self.load(flags).rate.expect("each load of `flush` has a rate")
     }
 
     /// The value of `--flush`.
@@ -76,10 +98,9 @@ impl Policy {
         ServerSpec::with_flags(&self.flags).loss()
     }
 
+    /// True if a server needs no flag for it.
     pub fn is_default(&self) -> bool {
-        self.setting() == "group"
-            && self.loss() == Loss::None
-            && self.method.is_none_or(|method| method.is_default)
+        self.flags.replace('=', " ") == "--flush group"
     }
 }
 
@@ -98,7 +119,7 @@ impl FromStr for Policy {
             return Err(format!("{name}: its flags need a policy, such as --flush group"));
         }
         let flags = flags.split_whitespace().collect::<Vec<_>>().join(" ");
-        Ok(Self { name: name.to_string(), flags, method: None })
+        Ok(Self::new(name, flags))
     }
 }
 
@@ -113,16 +134,6 @@ mod tests {
         assert!(arm("no-flags").is_err() && arm("d=--io direct").is_err());
         assert!(arm("two words=--flush os").is_err());
         assert!(Policy::built_in(1).iter().all(|policy| !policy.setting().is_empty()));
-    }
-
-    #[test]
-    fn the_row_named_group_has_the_default_flush_method() {
-        let names = |partitions| {
-            let policies = Policy::built_in(partitions);
-            [policies[0].row_name(), policies[1].row_name()]
-        };
-        assert_eq!(names(1), ["group (journal)", "group"]);
-        assert_eq!(names(200), ["group", "group (fdatasync)"]);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use super::FlushArgs;
 use super::cases::{self, DRIVE_ALONE};
 use super::policy::Policy;
 use super::trials::{RowTrials, Steps};
+use crate::commands::values::{STORED, amplification, stored};
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::metrics::write_path::WritePathCounts;
@@ -97,15 +98,16 @@ pub struct PolicyResult {
     pub write_amplification: Option<f64>,
     /// The bytes per second that the drives wrote.
     pub drive_bytes_per_s: Option<f64>,
+    /// The same for each byte of keys and values.
+    pub wear: Option<f64>,
     /// The most records that were seen written and not yet durable, where acks don't wait for that.
     pub exposed_records: Option<f64>,
+    pub stored_mb_per_s: Option<f64>,
     pub cpu_s_per_gb: Option<f64>,
     /// The latencies as [`Latencies::curve`] gives them.
     pub percentiles: Vec<(f64, f64)>,
     /// All rates, ascending.
     pub by_rate: Vec<RateResult>,
-    /// The loads of `--also`, each with its flags.
-    pub also: Vec<(String, RateResult)>,
 }
 
 /// The valid trials that have latencies.
@@ -184,18 +186,21 @@ impl FlushResults {
             let reason = own.steps.iter().chain(&own.peaks).find_map(|it| it.row.invalid.first());
             let reason = reason.cloned().unwrap_or("the run ended before its first trial".into());
             let is_safe = policy.loss() <= flags.max_loss;
-            results.unmeasured.push(Unmeasured { policy, reason, is_safe });
+            // A policy that cannot run here is named once.
+            if !results.unmeasured.iter().any(|it| it.policy.flags == policy.flags) {
+                results.unmeasured.push(Unmeasured { policy, reason, is_safe });
+            }
         }
         results.machine_limit = results.find_machine_limit(flags, steps);
         results
     }
 
     fn find_machine_limit(&self, flags: &FlushArgs, steps: &Steps) -> Option<MachineLimit> {
-        let alone = self.drive.iter().find(|it| it.rate == flags.rate).map(|it| it.p99.value);
+        let alone = self.drive.iter().find(|it| it.rate == flags.rate()).map(|it| it.p99.value);
         let durable = self.candidates.iter().filter(|it| it.policy.loss() <= Loss::None);
         let trials = durable
             .map(|it| &steps.policies[it.index])
-            .flat_map(|own| at_rate(&own.steps, flags.rate).into_iter().chain(usable(&own.hold)));
+            .flat_map(|own| at_rate(&own.steps, flags.rate()).into_iter().chain(usable(&own.hold)));
         let stalls = trials.clone().filter_map(|trial| trial.row.stalls);
         let long_ms: f64 =
             stalls.filter(|it| it.longest_ms > flags.p99).map(|it| it.total_ms).sum();
@@ -240,7 +245,7 @@ impl FlushResults {
             let label = it.policy.label();
             add_rates(&mut data, &label, &it.by_rate);
             data.add(&Subject::new(&label, None), MAX_RATE, it.peak);
-            let own = Subject::new(&label, Some(flags.rate));
+            let own = Subject::new(&label, Some(it.own.rate));
             data.add(&own, AMPLIFICATION, it.write_amplification);
             data.add(&own, CPU_TIME, it.cpu_s_per_gb);
             data.add(
@@ -248,12 +253,11 @@ impl FlushResults {
                 AT_RISK,
                 it.exposed_records.filter(|_| it.policy.loss() == Loss::Bounded),
             );
-            for (more, result) in &it.also {
-                add_rates(&mut data, &format!("{label} {more}"), &[*result]);
-            }
+            data.add(&own, STORED, it.stored_mb_per_s);
         }
         add_rates(&mut data, DRIVE_ALONE, &self.drive);
-        let per_mb = 1e6 / flags.records.sizes().mean().max(1.0);
+        let stored = self.candidates.first().and_then(|it| Some(it.own.rate / it.stored_mb_per_s?));
+        let per_mb = stored.unwrap_or(1e6 / flags.load.records.mean_bytes());
         let records =
             |it: Estimate| Estimate::new(it.value * per_mb, [it.low * per_mb, it.high * per_mb]);
         data.add(&Subject::new(DRIVE_ALONE, None), MAX_RATE, self.drive_speed.map(records));
@@ -279,20 +283,14 @@ impl PolicyResult {
     ) -> Option<Self> {
         let step_peak = sustained_rate(&usable(&all.peaks));
         let peak = peak(sustained_rate(&usable(&all.peak_hold)), step_peak);
-        let (short, long) = (at_rate(&all.steps, flags.rate), usable(&all.hold));
+        let own_rate = policy.rate(flags);
+        let (short, long) = (at_rate(&all.steps, own_rate), usable(&all.hold));
         let steps = RateResult::of(&short, peak)?;
         let own = RateResult::of(&long, peak).map_or(steps, |long| long.with_ranges_of(steps));
-        let result_at = |rate: &f64| {
-            if *rate == flags.rate {
-                Some(own)
-            } else {
-                RateResult::of(&at_rate(&all.steps, *rate), peak)
-            }
-        };
-        let also = |more: &String| {
-            let trials = all.also.iter().filter(|it| it.0 == *more).map(|it| &it.1);
-            Some((more.clone(), RateResult::of(&usable(trials), None)?))
-        };
+        let others = rates.iter().filter(|rate| **rate != own_rate);
+        let others = others.filter_map(|rate| RateResult::of(&at_rate(&all.steps, *rate), peak));
+        let mut by_rate = Vec::from_iter(others.chain([own]));
+        by_rate.sort_by(|a, b| a.rate.total_cmp(&b.rate));
         let trials = if long.is_empty() { &short } else { &long };
         let rows = || trials.iter().map(|trial| &trial.row);
         let median =
@@ -317,17 +315,14 @@ impl PolicyResult {
             syncs_per_s: median(|row| Some(row.served?.write_path?.syncs() as f64 / row.seconds)),
             write_path: WritePathCounts::sum(rows().filter_map(|row| row.served?.write_path)),
             sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
-            write_amplification: median(|row| {
-                row.write_amplification.filter(|_| !row.has_other_writers())
-            }),
-            drive_bytes_per_s: median(|row| {
-                Some(row.write_amplification.filter(|_| !row.has_other_writers())? * row.rate())
-            }),
+            write_amplification: median(amplification),
+            drive_bytes_per_s: median(|row| Some(amplification(row)? * row.rate())),
+            wear: median(|row| Some(amplification(row)? / row.record_share())),
             exposed_records: rows().filter_map(exposed_records).reduce(f64::max),
+            stored_mb_per_s: median(stored),
             cpu_s_per_gb: median(|row| row.cpu_s_per_gb.server),
             percentiles: pooled(rows().filter_map(|row| row.histogram.as_ref())).curve(),
-            by_rate: rates.iter().filter_map(result_at).collect(),
-            also: flags.also.iter().filter_map(also).collect(),
+            by_rate,
         })
     }
 
@@ -364,7 +359,7 @@ impl PolicyResult {
     pub fn json(&self, flags: &FlushArgs) -> Value {
         let (p50_ms, p99_ms) = (self.own.p50.value, self.own.p99.value);
         json!({
-            "arm": self.policy.row_name(),
+            "arm": self.policy.label(),
             "label": self.policy.label(),
             "flags": self.policy.flags,
             "loss": self.policy.loss(),

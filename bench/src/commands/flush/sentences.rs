@@ -1,13 +1,17 @@
 //! The sentences of the report: the advice, the headroom or what to change, the wear, and the
 //! method.
 
+use std::time::Duration;
+
 use super::advice::{Advice, ranking};
 use super::results::{FlushResults, MachineLimit, PolicyResult, RateResult};
 use super::trials::Steps;
 use super::{FlushArgs, cases};
+use crate::commands::values::load_text;
+use crate::harness::workload::Load;
 use crate::report::Sentence;
 use crate::report::data::Estimate;
-use crate::server::target::Loss;
+use crate::server::target::{Loss, ServerSpec};
 use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
@@ -46,22 +50,38 @@ pub fn all(
 }
 
 /// The findings that follow the table.
-pub fn notes(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<Sentence> {
-    let of_load = |more: &String| {
-        let part = |it: &PolicyResult| {
-            let (_, RateResult { p99, keeps_up, .. }) = it.also.iter().find(|it| it.0 == *more)?;
-            let p99 = if *keeps_up { rounded(p99.value) } else { "overloaded".into() };
-            Some(format!("{} {p99}", it.policy.label()))
-        };
-        let parts: Vec<String> = results.candidates.iter().filter_map(part).collect();
-        let lead = format!("The p99 in ms with {more}");
-        (!parts.is_empty()).then(|| Sentence::new(lead, format!("{}.", parts.join(", "))))
-    };
+pub fn notes(
+    flags: &FlushArgs,
+    results: &FlushResults,
+    steps: &Steps,
+    advice: Advice<'_>,
+) -> Vec<Sentence> {
     let again = Sentence::new("All of this was measured after the drive had slowed down", "");
     let cut = Sentence::new("Some peaks and rates are missing", "raise --max-write for them.");
     let conditions =
         steps.began_again.then_some(again).into_iter().chain(steps.is_cut.then_some(cut));
-    flags.also.iter().filter_map(of_load).chain(fallen_peak(results)).chain(conditions).collect()
+    let others = advice.subject().and_then(|it| other_loads(flags, results, it));
+    others.into_iter().chain(fallen_peak(results)).chain(conditions).collect()
+}
+
+/// Compares the loads under the policy that the answer is about.
+fn other_loads(
+    flags: &FlushArgs,
+    results: &FlushResults,
+    subject: &PolicyResult,
+) -> Option<Sentence> {
+    let part = |it: &PolicyResult| {
+        let name =
+            Some(it.policy.load_flags(flags)).filter(|it| !it.is_empty()).unwrap_or("your load");
+        let written = it.drive_bytes_per_s.map_or("-".into(), |bytes| rounded(bytes / 1e6));
+        let values = format!("{} / {written}", rounded(it.own.p99.value));
+        format!("{name}: {}", if it.own.keeps_up { &values } else { "overloaded" })
+    };
+    let own = results.candidates.iter().filter(|it| it.policy.flags == subject.policy.flags);
+    let parts: Vec<String> = own.map(part).collect();
+    (parts.len() > 1).then(|| {
+        Sentence::new("", format!("The p99 in ms / the drive's MB/s with {}.", parts.join("; ")))
+    })
 }
 
 /// Only one policy's peak gets a long run. If it falls there, the table would make that policy look
@@ -78,11 +98,10 @@ fn fallen_peak(results: &FlushResults) -> Option<Sentence> {
     results.candidates.iter().find_map(of_policy).filter(|_| has_others)
 }
 
-/// The user's load: "10,000 records/s over 200 partitions".
-pub fn load(flags: &FlushArgs) -> String {
-    let (rate, partitions) = (thousands(flags.rate as i64), thousands(flags.partitions.into()));
-    let plural = if flags.partitions == 1 { "" } else { "s" };
-    format!("{rate} records/s over {partitions} partition{plural}")
+/// Such as "10,000 records/s over 200 partitions".
+pub fn load(flags: &FlushArgs, of: &PolicyResult) -> String {
+    let partitions = counted(of.policy.load(flags).partitions as usize, "partition");
+    format!("{} records/s over {partitions}", thousands(of.own.rate as i64))
 }
 
 /// Such as "a p99 of 1.9 ms (1.7-2.3) for 50 s". A p99 that would look like the limit gets a third
@@ -112,10 +131,15 @@ fn loss(candidate: &PolicyResult) -> String {
 }
 
 fn recommendation(flags: &FlushArgs, best: &PolicyResult) -> Sentence {
-    let method = best.policy.method().map_or(String::new(), |name| format!(", by {name}"));
-    let text =
-        format!("{} had {}{method}. A power cut loses {}.", load(flags), held(best), loss(best));
-    Sentence::new(format!("Use '{}'", best.policy.name), text)
+    let io =
+        if ServerSpec::with_flags(&best.policy.flags).is_direct() { "direct" } else { "buffered" };
+    let own = Some(best.policy.load_flags(flags)).filter(|own| !own.is_empty());
+    let own = own.map_or(String::new(), |own| format!(" and {own}"));
+    let text = format!("it had {}. A power cut loses {}.", held(best), loss(best));
+    Sentence::new(
+        format!("Use '{}' with {io} I/O{own}", best.policy.server_label().replace(" (direct)", "")),
+        text,
+    )
 }
 
 /// Says so if only short steps speak for the advised policy, or for a safer one.
@@ -142,9 +166,14 @@ fn headroom(best: &PolicyResult) -> Sentence {
     let kept = thousands(best.highest_within_limit().unwrap_or(best.own.rate) as i64);
     let broke =
         best.lowest_beyond_limit().map(|it| format!(", but not at {}", thousands(it as i64)));
-    let peak = sustains(best).map(|text| format!(" At any latency it {text}."));
-    let (broke, peak) = (broke.unwrap_or_default(), peak.unwrap_or_default());
-    Sentence::new("Headroom", format!("it kept the limit at {kept} records/s{broke}.{peak}"))
+    let kept = format!("it kept the limit at {kept} records/s{}.", broke.unwrap_or_default());
+    let text = match sustains(best) {
+        // An alternative load has run only at its own rate.
+        Some(peak) if best.by_rate.len() == 1 => format!("at any latency it {peak}."),
+        Some(peak) => format!("{kept} At any latency it {peak}."),
+        None => kept,
+    };
+    Sentence::new("Headroom", text)
 }
 
 fn wear(results: &FlushResults, steps: &Steps, best: &PolicyResult) -> Option<Sentence> {
@@ -161,12 +190,12 @@ fn wear(results: &FlushResults, steps: &Steps, best: &PolicyResult) -> Option<Se
 }
 
 fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) -> Sentence {
-    let (label, load) = (nearest.policy.label(), load(flags));
+    let (label, load) = (nearest.policy.label(), load(flags, nearest));
     let mut text = match sustains(nearest) {
         _ if nearest.own.keeps_up => {
             format!("'{label}' is nearest, with {} at {load}.", held(nearest))
         }
-        Some(peak) if nearest.peak.is_some_and(|it| it.low > flags.rate) => {
+        Some(peak) if nearest.peak.is_some_and(|it| it.low > nearest.own.rate) => {
             format!("'{label}' is nearest, but fell behind at {load}, although it {peak}.")
         }
         Some(peak) => format!("'{label}' is nearest, but does not keep up with {load}: it {peak}."),
@@ -193,8 +222,9 @@ fn refusal(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
 /// another run might reverse are called a tie.
 fn ranks(results: &FlushResults, nearest: &PolicyResult) -> Option<Sentence> {
     let latency = |it: &PolicyResult| results.ranked_latency(it);
-    let mut all =
-        Vec::from_iter(results.candidates.iter().filter(|it| it.is_safe && it.steps.keeps_up));
+    let mut all = Vec::from_iter(results.candidates.iter().filter(|it| {
+        it.is_safe && it.steps.keeps_up && it.policy.alternative == nearest.policy.alternative
+    }));
     all.sort_by(|a, b| latency(a).value.total_cmp(&latency(b).value));
     // A policy is compared with the fastest one of a tie, so that small differences cannot add up.
     let mut ties: Vec<Vec<&PolicyResult>> = Vec::new();
@@ -212,7 +242,7 @@ fn ranks(results: &FlushResults, nearest: &PolicyResult) -> Option<Sentence> {
     let text = |mut tie: Vec<&PolicyResult>| {
         let ms = rounded(latency(tie[0]).value);
         tie.sort_by_key(|it| (!it.policy.is_default(), it.index));
-        let labels: Vec<String> = tie.iter().map(|it| it.policy.label()).collect();
+        let labels: Vec<String> = tie.iter().map(|it| it.policy.server_label()).collect();
         match &labels[..] {
             [only] => format!("{only} at {ms} ms"),
             _ => format!("a tie of {} from {ms} ms", labels.join(", ")),
@@ -236,7 +266,7 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         ));
     }
     if let Some(rate) =
-        nearest.highest_within_limit().filter(|it| nearest.is_safe && *it < flags.rate)
+        nearest.highest_within_limit().filter(|it| nearest.is_safe && *it < nearest.own.rate)
     {
         options.push(format!("lower the rate to {} records/s", thousands(rate as i64)));
     }
@@ -246,9 +276,13 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
         let value = format!("{:?}", lossy.policy.loss()).to_lowercase();
         options.push(format!("accept --max-loss {value}, with '{}'", lossy.policy.label()));
     }
-    let fill_ms = f64::from(flags.records.batch - 1) / flags.rate * 1e3;
-    if fill_ms > flags.p99 / 2.0 {
-        options.push(format!("lower --batch, since a batch takes {} ms to fill", rounded(fill_ms)));
+    let (load, wait_ms) = (nearest.policy.load(flags), wait_ms(nearest.policy.load(flags)));
+    if wait_ms > flags.p99 / 2.0 {
+        let flag = if load.linger.is_some() { "--linger" } else { "--batch" };
+        options.push(format!(
+            "lower {flag}, since a record waits up to {} ms for its request",
+            rounded(wait_ms)
+        ));
     }
     if options.is_empty() {
         options.push("try a lower --rate, a larger --batch or a faster drive".to_string());
@@ -256,19 +290,28 @@ fn changes(flags: &FlushArgs, results: &FlushResults, nearest: &PolicyResult) ->
     Sentence::new("What to change", format!("{}.", options.join("; or ")))
 }
 
-/// Repeats the limits, and says what the columns without a unit mean.
-pub fn question(flags: &FlushArgs) -> String {
+/// The longest time for which a record waits for the others of its request.
+fn wait_ms(load: &Load) -> f64 {
+    let fill_ms = f64::from(load.records.batch - 1) / load.rate.unwrap_or(f64::MAX) * 1e3;
+    let lingered = |time: Duration| {
+        (time.as_secs_f64() * 1e3).min(fill_ms * f64::from(load.shape.connections))
+    };
+    load.linger.map_or(fill_ms, lingered)
+}
+
+/// Repeats the load that the answer is about, and the limits.
+pub fn question(flags: &FlushArgs, steps: &Steps, advice: Advice<'_>) -> String {
     let loss = match flags.max_loss {
         Loss::Remote => "no loss with the machine",
         Loss::None => "no loss",
         Loss::Bounded => "a bounded loss",
         Loss::Unbounded => "any loss",
     };
-    let (bytes, limit_ms) = (String::from(flags.records.sizes()), flags.p99);
-    format!(
-        "Asked for: records of {bytes} bytes, a p99 of {limit_ms} ms, {loss}. Written is the write \
-         amplification, and loss what a power cut takes."
-    )
+    let load = advice.subject().map_or(&flags.load, |it| it.policy.load(flags));
+    let own = advice.subject().into_iter().flat_map(|it| &steps.policies[it.index].steps);
+    let own =
+        Vec::from_iter(own.filter(|it| it.row.is_valid() && it.case.workload.rate() == load.rate));
+    format!("{} Limits: a p99 of {} ms, {loss}.", load_text(load, &own), flags.p99)
 }
 
 /// The flags of the advised policy. Where the machine is the limit, they are those of the nearest
@@ -276,25 +319,27 @@ pub fn question(flags: &FlushArgs) -> String {
 pub fn command(results: &FlushResults, advice: Advice<'_>) -> Option<Sentence> {
     let is_usable =
         |it: &&PolicyResult| it.is_safe && it.own.keeps_up && results.machine_limit.is_some();
-    let flags = &advice.recommended().or(advice.subject().filter(is_usable))?.policy.flags;
-    Some(Sentence::new("To use it", format!("ringlog serve --data-dir DIR {flags}")))
+    let policy = &advice.recommended().or(advice.subject().filter(is_usable))?.policy;
+    Some(if policy.is_default() {
+        Sentence::new("To use it, keep the defaults", "ringlog serve --data-dir DIR")
+    } else {
+        Sentence::new("To use it", format!("ringlog serve --data-dir DIR {}", policy.flags))
+    })
 }
 
 pub fn method(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<String> {
     let counts = |it: &PolicyResult| {
         Some(format!("'{}': {}.", it.policy.label(), it.write_path?.text(thousands)))
     };
-    let counts: Vec<String> = results.candidates.iter().filter_map(counts).collect();
-    let filling = flags.records.filling(flags.rate, flags.rate);
+    let own = results.candidates.iter().filter(|it| it.policy.alternative.is_none());
+    let counts: Vec<String> = own.filter_map(counts).collect();
     let paragraphs = [
         format!(
-            "In each round, every policy was held for {} at its peak and at each rate below that, \
-             over {} with {} a request. Each step ended with its write-back, and counts only if \
+            "In each round, every policy was held for {} at its peak and at each rate below that. \
+             Each step ended with its write-back, and counts only if \
              the drive kept up with that too. The first policy of the answer was then held for \
              longer, and its values at your rate and its peak are from there.",
-            duration(steps.step_s),
-            counted(flags.shape.connections as usize, "connection"),
-            counted(flags.records.batch as usize, "record")
+            duration(steps.step_s)
         ),
         "Latency counts from the moment a record was due until its ack, so it includes queueing \
          and host stalls. A range in parentheses has the lowest and the highest value of the \
@@ -304,7 +349,11 @@ pub fn method(flags: &FlushArgs, results: &FlushResults, steps: &Steps) -> Vec<S
             .to_string(),
         format!("The server counted this at your rate. {}", counts.join(" ")),
     ];
-    let filling = (!filling.is_empty())
-        .then(|| format!("A request waits until its records are there: {filling}."));
+    let filling = Some(wait_ms(&flags.load)).filter(|ms| *ms > 0.0).map(|ms| {
+        format!(
+            "A record waits up to {} ms for its request, and its latency includes that.",
+            rounded(ms)
+        )
+    });
     paragraphs.into_iter().chain(filling).collect()
 }

@@ -17,7 +17,7 @@ use super::trials::{RowTrials, Steps};
 use super::{BUDGET_S, FlushArgs};
 use crate::commands::sizing::Hardware;
 use crate::harness::testbed::TrialSpan;
-use crate::harness::workload::Case;
+use crate::harness::workload::{Case, Load};
 use crate::server::target::Loss;
 use crate::sys;
 use crate::trials::Trial;
@@ -65,7 +65,7 @@ fn budget_s(flags: &FlushArgs) -> Option<f64> {
 /// The seconds that each policy takes in a round, before the bursts have shown its rates.
 pub fn round_s(flags: &FlushArgs) -> f64 {
     flags.time.seconds.unwrap_or(STEP_S.1)
-        * (cases::rates(flags, flags.rate * 20.0).len() + 1) as f64
+        * (cases::rates(flags, flags.rate() * 20.0).len() + 1) as f64
 }
 
 pub fn run(flags: &FlushArgs, trials: &mut Search<'_>, hardware: Hardware, seed: u64) -> Steps {
@@ -104,12 +104,27 @@ impl StepRunner<'_, '_> {
     fn search(&mut self, policies: &[Policy]) {
         let (flags, budget_s) = (self.flags, budget_s(self.flags));
         budget_s.inspect(|seconds| self.trials.show_progress(Duration::from_secs_f64(*seconds)));
-        let bursts: Vec<f64> = (0..policies.len()).map(|index| self.burst(index)).collect();
+        let own = policies.iter().filter(|it| it.alternative.is_none()).count();
+        let bursts: Vec<f64> = (0..own).map(|index| self.burst(index)).collect();
+        for (index, policy) in policies.iter().enumerate().skip(own) {
+            // An alternative gets as many records in flight as its policy has of the user's load.
+            let records =
+                |load: &Load| f64::from(load.records.batch) * f64::from(load.shape.connections);
+            let like = self
+                .loads
+                .iter()
+                .find(|it| it.policy.flags == policy.flags)
+                .map_or(0, |it| it.window);
+            let window = (f64::from(like) * records(&flags.load) / records(policy.load(flags)))
+                .min(WINDOW_MAX);
+            self.loads[index].window = self.loads[index].window.max(window as u32);
+        }
         let rates = cases::rates(flags, bursts.iter().copied().fold(0.0, f64::max));
         let below =
-            |burst: &f64| rates.iter().filter(|it| **it == flags.rate || *it <= burst).count();
-        let each = bursts.iter().map(|burst| 1 + below(burst) + flags.also.len());
-        let count = (each.sum::<usize>() + rates.len()) as f64 * f64::from(self.rounds());
+            |burst: &f64| rates.iter().filter(|it| **it == flags.rate() || *it <= burst).count();
+        let each = bursts.iter().map(|burst| 1 + below(burst));
+        let count = (each.sum::<usize>() + policies.len() - own + rates.len()) as f64
+            * f64::from(self.rounds());
         let fitting =
             budget_s.map(|it| (it * ROUNDS_SHARE / count - STEP_OVERHEAD_S).max(STEP_S.0));
         self.steps.step_s = flags.time.seconds.or(fitting).unwrap_or(STEP_S.1);
@@ -120,7 +135,8 @@ impl StepRunner<'_, '_> {
     fn burst(&mut self, index: usize) -> f64 {
         let (flags, mut best) = (self.flags, 0.0);
         let seconds = BURST_S.min(flags.time.seconds.unwrap_or(BURST_S));
-        let requests = f64::from(flags.records.batch) * f64::from(flags.shape.connections);
+        let requests =
+            f64::from(flags.load.records.batch) * f64::from(flags.load.shape.connections);
         for _ in 0..if flags.common.smoke { 1 } else { BURSTS_MAX } {
             let bytes_max = self.share_of_limit();
             let trial = self.closed_loop(index, seconds, bytes_max).filter(|it| it.row.is_valid());
@@ -178,23 +194,24 @@ impl StepRunner<'_, '_> {
         }
     }
 
-    /// Holds a policy at its peak, and then at each rate that it can keep.
+    /// Holds a policy at its peak, and then at each rate that it can keep. An alternative load has
+    /// only its own rate.
     fn rise(&mut self, index: usize) {
         let (flags, load, step_s) = (self.flags, self.loads[index], self.steps.step_s);
+        if load.policy.alternative.is_some() {
+            let step = self.step(&load.at(Some(load.policy.rate(flags))), step_s, u64::MAX);
+            return self.steps.policies[index].steps.extend(step);
+        }
         let bytes_max = self.share_of_limit();
         let peak = self.closed_loop(index, step_s, bytes_max);
         let rate_max = peak.as_ref().map_or(0.0, |it| it.row.sustained().records_per_s);
         let peak = self.unless_cut(peak, step_s, bytes_max);
         self.steps.policies[index].peaks.extend(peak);
         for rate in self.steps.rates.clone() {
-            if rate <= rate_max && self.affords(rate) || rate == flags.rate {
+            if rate <= rate_max && self.affords(rate) || rate == flags.rate() {
                 let step = self.step(&load.at(Some(rate)), step_s, u64::MAX);
                 self.steps.policies[index].steps.extend(step);
             }
-        }
-        for more in &flags.also {
-            let step = load.also(more).ok().and_then(|case| self.step(&case, step_s, u64::MAX));
-            self.steps.policies[index].also.extend(step.map(|trial| (more.clone(), trial)));
         }
         let is_long = flags.time.budget.map_or(flags.time.rounds.is_some(), |it| it >= LONG_S);
         // A restart needs a second server, which cannot share the prefix.
@@ -206,9 +223,9 @@ impl StepRunner<'_, '_> {
 
     fn rise_alone(&mut self) {
         let bytes_per_s = self.steps.drive.peaks.last().map_or(0.0, |it| it.row.rate());
-        let rate_max = bytes_per_s / self.flags.records.sizes().mean().max(1.0);
+        let rate_max = bytes_per_s / self.flags.load.records.mean_bytes();
         for rate in self.steps.rates.clone() {
-            if rate <= rate_max && (self.affords(rate) || rate == self.flags.rate) {
+            if rate <= rate_max && (self.affords(rate) || rate == self.flags.rate()) {
                 let step = self.alone(&cases::drive_at(self.flags, rate), self.steps.step_s);
                 self.steps.drive.steps.extend(step);
             }
@@ -223,7 +240,7 @@ impl StepRunner<'_, '_> {
         let of_budget = |budget_s: f64| [HOLD_SHARE, PEAK_HOLD_SHARE].map(|share| budget_s * share);
         let [hold_s, peak_s] = budget_s(flags).map_or(in_steps, of_budget).map(|it| it.max(step_s));
         while let Some(index) = next_to_hold(&FlushResults::new(flags, &self.steps)) {
-            let case = self.loads[index].at(Some(flags.rate));
+            let case = self.loads[index].at(Some(self.loads[index].policy.rate(flags)));
             let Some(hold) = self.step(&case, hold_s, u64::MAX) else { return };
             self.steps.policies[index].hold = Some(hold);
         }
@@ -236,21 +253,23 @@ impl StepRunner<'_, '_> {
     }
 
     fn closed_loop(&mut self, index: usize, seconds: f64, bytes_max: u64) -> Option<Trial> {
-        let (flags, load) = (self.flags, self.loads[index]);
-        let records = f64::from(flags.records.batch) * f64::from(flags.shape.connections);
-        let fitting = bytes_max as f64 * IN_FLIGHT_SHARE / (records * flags.records.sizes().mean());
+        let load = self.loads[index];
+        let Load { records, shape, .. } = load.policy.load(self.flags);
+        let each = f64::from(records.batch) * f64::from(shape.connections) * records.mean_bytes();
+        let fitting = bytes_max as f64 * IN_FLIGHT_SHARE / each;
         let load = PolicyLoad { window: load.window.min((fitting as u32).max(1)), ..load };
         self.step(&load.at(None), seconds, bytes_max)
     }
 
     /// The bytes that leave enough of `--max-write` for the trials at the user's rate.
     fn share_of_limit(&mut self) -> u64 {
-        let (testbed, parts) = (self.trials.testbed(), LIMIT_PARTS * (self.loads.len() as u64 + 1));
+        let own = self.loads.iter().filter(|it| it.policy.alternative.is_none()).count() as u64;
+        let (testbed, parts) = (self.trials.testbed(), LIMIT_PARTS * (own + 1));
         if testbed.limits.is_ample { u64::MAX } else { testbed.bytes_left() / parts }
     }
 
     fn affords(&mut self, rate: f64) -> bool {
-        let bytes = rate * self.flags.records.sizes().mean() * self.steps.step_s;
+        let bytes = rate * self.flags.load.records.mean_bytes() * self.steps.step_s;
         let fits = bytes <= self.share_of_limit() as f64;
         self.steps.is_cut |= !fits;
         fits

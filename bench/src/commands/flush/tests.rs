@@ -14,12 +14,13 @@ use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics, RowKind, RowLabel, Throughput, TrialRow};
 use crate::output::terminal;
 
-const JOURNAL: usize = 0;
-const FDATASYNC: usize = 1;
-const EACH: usize = 2;
-const DSYNC: usize = 3;
-const INTERVAL: usize = 4;
-const OS: usize = 5;
+const GROUP: usize = 0;
+const DIRECT: usize = 1;
+const FDATASYNC: usize = 2;
+const EACH: usize = 3;
+const DSYNC: usize = 4;
+const INTERVAL: usize = 5;
+const OS: usize = 6;
 const RATE: f64 = 10_000.0;
 
 #[derive(Parser)]
@@ -55,7 +56,10 @@ fn trial(case: Case, records: f64, ms: f64) -> Trial {
 impl Run {
     fn new(more: &[&str]) -> Self {
         let words = [&["flush", "--partitions", "200"], more].concat();
-        let flags = CommandLine::parse_from(words).flags;
+        Self::of(CommandLine::parse_from(words).flags)
+    }
+
+    fn of(flags: FlushArgs) -> Self {
         let policies = vec![RowTrials::default(); cases::policies(&flags).len()];
         let rates = cases::rates(&flags, 300_000.0);
         Self { flags, steps: Steps { rates, step_s: 1.0, policies, ..Steps::default() } }
@@ -117,7 +121,7 @@ fn the_default_is_advised_unless_every_round_of_it_is_too_slow() {
     let advised = |journal_ms: [f64; 2]| {
         let mut run = Run::new(&[]);
         for ms in journal_ms {
-            run.step(JOURNAL, RATE, ms);
+            run.step(GROUP, RATE, ms);
             run.step(FDATASYNC, RATE, 2.0);
             run.step(DSYNC, RATE, 3.0);
             run.step(OS, RATE, 0.1);
@@ -125,20 +129,20 @@ fn the_default_is_advised_unless_every_round_of_it_is_too_slow() {
         run.hold(|_| 5.0);
         run.advised().unwrap()
     };
-    assert_eq!(advised([5.0, 50.0]), "group (journal)");
+    assert_eq!(advised([5.0, 50.0]), "group");
     assert_eq!(advised([50.0, 50.0]), "group (fdatasync)");
 }
 
 #[test]
 fn what_only_short_steps_support_is_called_unconfirmed() {
     let mut run = Run::new(&["--max-loss", "bounded"]);
-    for policy in [JOURNAL, FDATASYNC, INTERVAL] {
+    for policy in [GROUP, FDATASYNC, INTERVAL] {
         run.step(policy, RATE, 2.0);
     }
     run.assert_says(&["Use 'group'", "This advice is unconfirmed"]);
-    run.hold(|policy| if policy == JOURNAL { 50.0 } else { 2.0 });
+    run.hold(|policy| if policy == GROUP { 50.0 } else { 2.0 });
     let safer = "'group (fdatasync)' is safer, but unconfirmed";
-    run.assert_says(&["Use 'interval:10ms'", safer, "'group (journal)' broke it in a long run"]);
+    run.assert_says(&["Use 'interval:10ms'", safer, "'group' broke it in a long run"]);
     assert!(!run.text().contains("This advice"));
 }
 
@@ -146,16 +150,54 @@ fn what_only_short_steps_support_is_called_unconfirmed() {
 fn only_a_long_run_within_the_limit_makes_a_policy_the_advice() {
     let held = |max_loss, ms: fn(usize) -> f64| {
         let mut run = Run::new(&["--max-loss", max_loss]);
-        for policy in JOURNAL..=OS {
+        for policy in GROUP..=OS {
             run.step(policy, RATE, 1.0 + policy as f64);
         }
         (run.hold(ms), run.advised(), run.text())
     };
-    let (order, advised, _) = held("none", |policy| if policy == JOURNAL { 40.0 } else { 4.0 });
-    assert_eq!((order, advised.unwrap()), (vec![JOURNAL, FDATASYNC], "group (fdatasync)".into()));
+    let (order, advised, _) = held("none", |policy| if policy == GROUP { 40.0 } else { 4.0 });
+    assert_eq!((order, advised.unwrap()), (vec![GROUP, DIRECT], "group (direct)".into()));
     let (order, advised, text) = held("bounded", |_| 40.0);
-    assert_eq!((order, advised), (vec![JOURNAL, INTERVAL], None));
-    assert!(text.contains("'group (journal)' is nearest, with a p99 of 40 ms"), "{text}");
+    assert_eq!((order, advised), (vec![GROUP, INTERVAL], None));
+    assert!(text.contains("'group' is nearest, with a p99 of 40 ms"), "{text}");
+}
+
+#[test]
+fn a_tie_advises_the_defaults_and_direct_io_only_where_they_fail() {
+    let run = |group_ms| {
+        let mut run = Run::new(&[]);
+        run.step(GROUP, RATE, group_ms);
+        run.step(DIRECT, RATE, 2.0);
+        run.step(FDATASYNC, RATE, 2.5);
+        run.hold(|_| 3.0);
+        run
+    };
+    run(3.0).assert_says(&["Use 'group' with buffered I/O", "keep the defaults"]);
+    assert!(run(3.0).text().ends_with("ringlog serve --data-dir DIR"));
+    run(30.0).assert_says(&["Use 'group' with direct I/O", "DIR --flush group --io direct"]);
+}
+
+#[test]
+fn an_alternative_is_advised_if_only_it_meets_the_limits_or_it_wears_the_drive_clearly_less() {
+    let advised = |own_ms, amplification| {
+        let mut flags = Run::new(&["--arm", "group=--flush group"]).flags;
+        let load = Load { linger: Some(Duration::from_millis(5)), ..flags.load.clone() };
+        flags.alternatives.push(Alternative { flags: "--linger 5ms".into(), load });
+        let mut run = Run::of(flags);
+        run.step(0, RATE, own_ms).write_amplification = Some(4.0);
+        run.step(1, RATE, 7.0).write_amplification = Some(amplification);
+        run.hold(|_| 7.0);
+        run.assert_says(&["your load: ", "--linger 5ms: 7.0 / "]);
+        (run.advised().unwrap(), run.text())
+    };
+    assert_eq!(advised(2.0, 3.5).0, "group");
+    for (name, text) in [advised(2.0, 2.0), advised(20.0, 5.0)] {
+        assert_eq!(name, "group --linger 5ms");
+        assert!(
+            text.contains("I/O and --linger 5ms") && text.contains("a linger of 5 ms"),
+            "{text}"
+        );
+    }
 }
 
 #[test]
@@ -175,12 +217,13 @@ fn no_rate_is_advised_that_the_drive_cannot_write_back() {
 #[test]
 fn no_policy_is_advised_if_none_meets_the_limits() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 70.0);
+    run.step(GROUP, RATE, 70.0);
     run.step(FDATASYNC, RATE, 31.0);
     run.step(FDATASYNC, 5000.0, 5.0);
     run.step(EACH, RATE, 20.0).open.as_mut().unwrap().behind = 5000;
     run.step(INTERVAL, RATE, 2.0);
     run.step(DSYNC, RATE, 40.0);
+    run.step(DIRECT, RATE, 75.0);
     assert_eq!(run.hold(|_| 31.0), [FDATASYNC]);
     let text = run.text();
     let first = "No policy meets the limits: 'group (fdatasync)' is nearest, with a p99 of 31 ms";
@@ -192,7 +235,8 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
         "lower the rate to 5,000 records/s",
         "accept a p99 above 31 ms",
         "accept --max-loss bounded, with 'interval:10ms'",
-        "Ranking by p99: a tie of group (fdatasync), dsync from 31 ms; then group (journal) at 70",
+        "Ranking by p99: a tie of group (fdatasync), dsync (direct) from 31 ms",
+        "then a tie of group, group (direct) from 70",
     ]);
     assert!(!text.to_lowercase().contains("use ") && run.advised().is_none(), "{text}");
 }
@@ -200,8 +244,8 @@ fn no_policy_is_advised_if_none_meets_the_limits() {
 #[test]
 fn the_advised_range_leaves_out_no_latency_that_the_run_has_seen_at_that_rate() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 2.0);
-    run.step(JOURNAL, RATE, 7.0);
+    run.step(GROUP, RATE, 2.0);
+    run.step(GROUP, RATE, 7.0);
     run.hold(|_| 5.0);
     run.assert_says(&["had a p99 of 5.0 ms (2.0-7.0)"]);
 }
@@ -209,34 +253,35 @@ fn the_advised_range_leaves_out_no_latency_that_the_run_has_seen_at_that_rate() 
 #[test]
 fn small_differences_do_not_add_up_in_a_tie() {
     let mut run = Run::new(&[]);
-    for (policy, ms) in [(JOURNAL, 30.0), (DSYNC, 38.0), (FDATASYNC, 48.0), (EACH, 60.0)] {
+    for (policy, ms) in [(GROUP, 30.0), (DSYNC, 38.0), (FDATASYNC, 48.0), (EACH, 60.0)] {
         run.step(policy, RATE, ms);
     }
-    run.assert_says(&["dsync from 30 ms; then a tie of group (fdatasync), each from 48 ms."]);
+    run.assert_says(&[
+        "dsync (direct) from 30 ms; then a tie of group (fdatasync), each from 48 ms.",
+    ]);
 }
 
 #[test]
 fn a_default_that_is_named_behind_faster_policies_has_its_reason() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 30.0);
+    run.step(GROUP, RATE, 30.0);
     run.step(DSYNC, RATE, 27.0);
     assert!(!run.text().contains("The default"));
     run.step(FDATASYNC, RATE, 20.0);
-    run.assert_says(&["'group (journal)' is nearest", "27 ms. The default stays unless another"]);
+    run.assert_says(&["'group' is nearest", "27 ms. The default stays unless another"]);
 }
 
 #[test]
 fn a_machine_that_cannot_keep_the_limit_is_named_and_the_policies_are_still_ranked() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 16.0);
+    run.step(GROUP, RATE, 16.0);
     run.step(DSYNC, RATE, 14.0);
     run.alone(12.0);
-    let ranked =
-        ["on this machine", "Ranking by p50: a tie of group (journal), dsync", "To use it"];
+    let ranked = ["on this machine", "Ranking by p50: a tie of group, dsync (direct)", "To use it"];
     run.assert_says(&[&ranked[..], &["The drive alone has 12 ms"]].concat());
     run.steps.drive.steps.clear();
     assert!(!run.text().contains("this machine"));
-    run.step(JOURNAL, RATE, 16.0).stalls =
+    run.step(GROUP, RATE, 16.0).stalls =
         Some(Stalls { stops: 9, longest_ms: 15.0, total_ms: 120.0 });
     run.assert_says(&[&ranked[..], &["paused it for 4 % of the time"]].concat());
     assert_eq!(run.advised(), None);
@@ -269,9 +314,9 @@ fn the_headroom_names_only_rates_on_which_all_rounds_agree() {
     let mut run = Run::new(&[]);
     assert_eq!(run.steps.rates, [5e3, RATE, 50e3, 100e3, 200e3]);
     for (ms, peak) in [(4.0, 210e3), (30.0, 230e3)] {
-        run.peak(JOURNAL, peak);
+        run.peak(GROUP, peak);
         for (rate, ms) in [(RATE, 3.0), (50e3, 5.0), (100e3, ms), (200e3, 40.0)] {
-            run.step(JOURNAL, rate, ms);
+            run.step(GROUP, rate, ms);
         }
     }
     run.assert_says(&[
@@ -284,27 +329,27 @@ fn the_headroom_names_only_rates_on_which_all_rounds_agree() {
 fn a_peak_that_falls_in_its_long_run_is_not_put_beside_short_ones_in_silence() {
     let text = |held: f64| {
         let mut run = Run::new(&[]);
-        for policy in [JOURNAL, DSYNC] {
+        for policy in [GROUP, DSYNC] {
             run.step(policy, RATE, 1.0);
             run.peak(policy, 500e3);
         }
-        run.steps.policies[JOURNAL].peak_hold = Some(trial(run.case(JOURNAL, None), held, 300.0));
+        run.steps.policies[GROUP].peak_hold = Some(trial(run.case(GROUP, None), held, 300.0));
         run.text()
     };
     let fallen = text(250e3);
     assert!(fallen.contains("sustains 250,000 records/s (250,000-500,000)"), "{fallen}");
-    assert!(fallen.contains("short steps, in which 'group (journal)' had 500,000"), "{fallen}");
+    assert!(fallen.contains("short steps, in which 'group' had 500,000"), "{fallen}");
     assert!(!text(450e3).contains("other peaks"));
 }
 
 #[test]
 fn a_row_without_a_result_is_never_advised() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 1.0).invalid.push("the server ended".into());
-    run.assert_says(&["Nothing could be measured", "'group (journal)': the server ended."]);
+    run.step(GROUP, RATE, 1.0).invalid.push("the server ended".into());
+    run.assert_says(&["Nothing could be measured", "'group': the server ended."]);
     assert_eq!(run.advised(), None);
     run.step(DSYNC, RATE, 5.0);
-    assert_eq!(run.advised().unwrap(), "dsync");
+    assert_eq!(run.advised().unwrap(), "dsync (direct)");
 }
 
 #[test]
@@ -317,25 +362,28 @@ fn the_loss_is_the_measured_one_and_not_the_setting() {
 #[test]
 fn a_full_answer_has_every_rate_and_fits_a_screen() {
     let mut run = Run::new(&[]);
-    for policy in JOURNAL..=OS {
+    for policy in GROUP..=OS {
         run.peak(policy, 1_230_000.0);
         for rate in run.steps.rates.clone() {
             run.step(policy, rate, 0.75).write_amplification = Some(2.3);
         }
     }
     run.alone(0.5);
-    run.assert_says(&["dsync 0.75 0.75 0.75 0.75 0.75 1,200,000 2.3x none", "drive alone - 0.50"]);
+    run.assert_says(&[
+        "dsync (direct) 0.75 0.75 0.75 0.75 0.75 1,200,000 2.3x none",
+        "drive alone - 0.50",
+    ]);
     let screen = terminal::render(&run.build());
     assert!(screen.lines().all(|line| line.chars().count() <= 80), "{screen}");
-    assert!(screen.lines().count() <= 21, "three lines are for a warning and the footer: {screen}");
+    assert!(screen.lines().count() <= 23, "one line is for a warning: {screen}");
 }
 
 #[test]
 fn a_trial_beside_another_writer_has_no_write_amplification() {
     let mut run = Run::new(&[]);
-    run.step(JOURNAL, RATE, 1.0).write_amplification = Some(2.3);
+    run.step(GROUP, RATE, 1.0).write_amplification = Some(2.3);
     assert!(run.text().contains("2.3x"));
-    let row = &mut run.steps.policies[JOURNAL].steps[0].row;
+    let row = &mut run.steps.policies[GROUP].steps[0].row;
     (row.device_written, row.others_written) = (Some(300 << 20), 290 << 20);
     assert!(!run.text().contains("2.3x") && !run.text().contains("Wear"));
 }
@@ -344,7 +392,7 @@ fn a_trial_beside_another_writer_has_no_write_amplification() {
 fn one_slow_sync_at_the_end_of_a_step_is_no_overload() {
     let advised = |behind| {
         let mut run = Run::new(&["--p99", "1s"]);
-        run.step(JOURNAL, RATE, 5.0).open.as_mut().unwrap().behind = behind;
+        run.step(GROUP, RATE, 5.0).open.as_mut().unwrap().behind = behind;
         run.advised()
     };
     assert!(advised(400).is_some() && advised(3000).is_none());

@@ -11,8 +11,6 @@ pub struct RowTrials {
     pub peaks: Vec<Trial>,
     pub hold: Option<Trial>,
     pub peak_hold: Option<Trial>,
-    /// The loads of `--also`, each with its flags.
-    pub also: Vec<(String, Trial)>,
 }
 
 #[derive(Clone, Debug, Default)]

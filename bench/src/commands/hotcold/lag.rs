@@ -104,17 +104,20 @@ pub fn is_reclaimed(all: &[LagResult]) -> bool {
 /// bound, and its range ends at the available memory.
 pub fn sentence(lag: Estimate, is_reclaimed: bool, as_time: impl Fn(f64) -> String) -> Sentence {
     let high = rounded(lag.high);
-    let (gb, why) = if !is_reclaimed {
-        (lag.text(rounded, "GB"), String::new())
-    } else if lag.value > 0.0 {
-        let why = format!(" A program's memory.reclaim cut it from up to {high} GB.");
-        (format!("at least {} GB", rounded(lag.value)), why)
+    if !is_reclaimed {
+        let lead = format!("A consumer stays hot up to a lag of {}", lag.text(rounded, "GB"));
+        return Sentence::new(lead, format!("that is {}.", as_time(lag.value)));
+    }
+    let why = format!("another program has emptied the page cache, which could hold {high} GB.");
+    if lag.value > 0.0 {
+        let (gb, time) = (rounded(lag.value), as_time(lag.value));
+        Sentence::new(
+            format!("A consumer stays hot up to a lag of at least {gb} GB, or {time}"),
+            why,
+        )
     } else {
-        let text = format!("a program's memory.reclaim emptied the cache of up to {high} GB.");
-        return Sentence::new("The largest hot lag is unknown", text + " Stop it, and run again.");
-    };
-    let text = format!("that is {}.{why}", as_time(lag.value));
-    Sentence::new(format!("A consumer stays hot up to a lag of {gb}"), text)
+        Sentence::new("The largest hot lag is unknown", why + " Stop that, and run again.")
+    }
 }
 
 /// The MB/s of the readers that had nearly all their bytes from the disk.
@@ -183,8 +186,8 @@ mod tests {
 
     #[test]
     fn a_cache_that_another_program_emptied_gives_no_lag_of_zero() {
-        let lead = |gb| sentence(Estimate::new(gb, Some(25.0)), true, |_| String::new()).lead;
-        assert_eq!(lead(9.5), "A consumer stays hot up to a lag of at least 9.5 GB");
+        let lead = |gb| sentence(Estimate::new(gb, Some(25.0)), true, |_| "1 min".into()).lead;
+        assert_eq!(lead(9.5), "A consumer stays hot up to a lag of at least 9.5 GB, or 1 min");
         assert_eq!(lead(0.0), "The largest hot lag is unknown");
     }
 }

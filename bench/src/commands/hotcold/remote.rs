@@ -70,10 +70,11 @@ pub(super) fn cases(
     let seek =
         |cold| Workload::Fetch(FetchWorkload { cold, seeks: true, as_group: false, ..hot.clone() });
     let remote = |load| {
-        let (records, target) = (live.records.clone(), live.target.clone());
-        Workload::Remote(RemoteWorkload { records, target, bucket: bucket.clone(), log, load })
+        let (own, target) = (live.load.clone(), live.target.clone());
+        Workload::Remote(RemoteWorkload { live: own, target, bucket: bucket.clone(), log, load })
     };
-    let follow = |condition| remote(RemoteLoad::Live(live.rate, condition));
+    let rate = live.load.rate.expect("the flag has a default");
+    let follow = |condition| remote(RemoteLoad::Live(rate, condition));
     let pace = live.pace.unwrap_or(u64::MAX);
     vec![
         Case::new("remote", remote(RemoteLoad::Fetch)),

@@ -4,22 +4,24 @@ use serde_json::{Value, json};
 
 use super::lag::{self, LagResult, PRODUCER_P50, PRODUCER_P99};
 use super::remote::COMPARISONS;
+use super::replay::{self, Decision, Replay};
 use super::{Rows, beside_mb_per_s};
 use crate::commands::RunResults;
 use crate::commands::values::{
-    RowPair, bars, bottleneck, estimate, is_overloaded, latency_chart, missing, quantity,
+    RowPair, bars, bottleneck, estimate, is_overloaded, latency_chart, load_text, missing,
+    quantity, stored,
 };
 use crate::harness::workload::{Case, Workload};
 use crate::machine::memory::available_bytes;
 use crate::metrics::histogram::Latencies;
-use crate::metrics::row::Bottleneck;
+use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::report::data::{DataTable, Estimate, Quantity, Subject, THROUGHPUT};
-use crate::report::ratio::{Comparison, Ratio, interval};
+use crate::report::ratio::{Comparison, Ratio};
 use crate::report::{
     Chart, LineChart, ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow,
 };
 use crate::stats::ratio::Certainty;
-use crate::text::{counted, duration, factor, rounded, size, thousands};
+use crate::text::{counted, duration, factor, rounded, size};
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
 
@@ -30,10 +32,9 @@ const NO_READER: &str = "no reader";
 /// Two speeds within this factor count as equal.
 const SAME_SPEED: f64 = 4.0 / 3.0;
 const METHOD: &str = "The rows had trials in random order within each block, and no trial was \
-    dropped for noise. Throughputs, times and the producers' latencies are medians of the trials, \
-    with host stalls. The live consumer's latencies are percentiles of all trials together, \
-    without them. A range in parentheses has the lowest and the highest trial. The confidence \
-    intervals that follow come from the ratios within each block.";
+    dropped for noise. Throughputs and times are medians of the trials. Latencies are percentiles \
+    of all trials together, with host stalls. A range in parentheses has the lowest and the \
+    highest trial. The confidence intervals that follow come from the ratios within each block.";
 
 /// The live consumer without a reader beside it.
 const ALONE: &str = "live";
@@ -82,13 +83,16 @@ pub(super) struct HotColdResults<'a> {
     trials: TrialSet<'a>,
     rows: &'a Rows,
     lags: Vec<LagResult>,
+    decision: Option<Decision>,
     data: DataTable,
 }
 
 impl<'a> HotColdResults<'a> {
     pub fn new(run: &'a RunResults<'a>, rows: &'a Rows) -> Self {
         let (trials, lags) = (run.trial_set(), lag::results(run.trials));
-        let mut results = Self { run, trials, rows, lags, data: DataTable::default() };
+        let mut results =
+            Self { run, trials, rows, lags, decision: None, data: DataTable::default() };
+        results.decision = results.decide();
         results.data = results.collect_data();
         results
     }
@@ -98,18 +102,49 @@ impl<'a> HotColdResults<'a> {
             "by_lag": self.lags,
             "hot_until_gb": self.hot_until(),
             "is_cut_by_reclaim": lag::is_reclaimed(&self.lags),
+            "replays": self.decision.as_ref().map(|it| &it.replays),
+            "replay": self.decision.as_ref().and_then(Decision::fastest),
+            "catch_up_s_per_hour": self.decision.as_ref().and_then(Decision::catch_up_s),
         })
+    }
+
+    pub fn missed(&self) -> Option<String> {
+        let catches_up = self.decision.as_ref().and_then(Decision::catch_up_s).is_some();
+        (!catches_up).then(|| "no replay that catches up keeps the p99".into())
+    }
+
+    fn decide(&self) -> Option<Decision> {
+        let replay = |row: &str| {
+            let case = self.run.experiment.plan.case(row)?;
+            Some(Replay {
+                mb_per_s: self.trials.median(case, beside_mb_per_s).unwrap_or(0.0),
+                producer_p99_ms: self.latency(row, |it| it.publish.as_ref(), 0.99)?,
+                keeps_up: !is_overloaded(self.trials, case),
+                is_paced: row != CACHED.live,
+            })
+        };
+        let rows = replay::SHARES.map(replay::row_name).into_iter().chain([CACHED.live.into()]);
+        let replays = rows.filter_map(|row| replay(&row)).collect();
+        let (limit_ms, load_mb_per_s) = (self.rows.limit_ms, self.load_mb_per_s()?);
+        Some(Decision { limit_ms, alone: replay(ALONE)?, load_mb_per_s, replays })
+    }
+
+    /// The stored MB/s of the live records.
+    fn load_mb_per_s(&self) -> Option<f64> {
+        let each = |row: &TrialRow| Some(stored(row)? / row.accepted.records_per_s);
+        Some(self.trials.median(self.case(ALONE), each)? * self.rows.load.rate?)
     }
 
     pub fn build(&self) -> RunReport {
         let target = self.case(MEMORY.fetch).workload.target();
         let is_direct = target.is_some_and(|it| it.is_direct());
+        let decision = self.decision.as_ref().and_then(Decision::sentence);
         let findings = if is_direct {
             let text = "it bypasses the page cache, so the row 'hot' reads from the disk whatever \
                         the block cache lacks, and --cold-reads has no effect.";
-            [Some(Sentence::new("With --io direct no row is proven hot", text)), None, None]
+            [decision, Some(Sentence::new("With --io direct no row is proven hot", text)), None]
         } else {
-            [self.reach(), self.cost(), self.interference()]
+            [decision, self.reach(), self.cost()]
         };
         let mut sentences: Vec<Sentence> = findings.into_iter().flatten().collect();
         if self.value(CACHED.name, THROUGHPUT).is_none() {
@@ -119,18 +154,19 @@ impl<'a> HotColdResults<'a> {
         sentences.extend(missing(self.trials, self.cases()));
         let command = "ringlog serve --data-dir DIR --cold-reads dontcache";
         let advice = Sentence::new("'dontcache' was better than the default", command);
-        let reach = self.lagging_speed().or(self.unknown_reach()).filter(|_| !is_direct);
+        let notes = [self.unequal_readers(), self.unknown_reach(), self.smaller_log()];
+        let notes = notes.into_iter().flatten().filter(|_| !is_direct);
         let remote = self.rows.bucket.iter().flat_map(|_| self.remote());
         RunReport {
             asked: format!(
-                "{} Live: 10,000 records/s of 1 KiB. The catch-up is that on {}. Cold batches \
-                 are sent {} a check of their CRC.",
+                "{} {} A catch-up starts {} behind.{}",
+                load_text(&self.rows.load, &self.trials.valid(self.case(ALONE))),
                 self.shape(),
                 self.old_bytes("behind, cold"),
-                if target.is_none_or(|it| it.checks_reads()) { "after" } else { "without" }
+                if target.is_none_or(|it| it.checks_reads()) { "" } else { " No CRC is checked." }
             ),
             sentences,
-            notes: reach.into_iter().chain(self.smaller_log()).chain(remote).collect(),
+            notes: notes.chain(remote).collect(),
             table: self.table(),
             next: self.is_dontcache_better().then_some(advice).into_iter().collect(),
             charts: self.charts(),
@@ -144,10 +180,20 @@ impl<'a> HotColdResults<'a> {
         let mut data = DataTable::default();
         let of = |row: &str, metric| estimate(self.trials, self.case(row), metric);
         let add_live = |data: &mut DataTable, subject: &Subject, row: &str| {
-            data.add(subject, PRODUCER_P50, self.publish(row, 0.5));
-            data.add(subject, PRODUCER_P99, self.publish(row, 0.99));
-            data.add(subject, CONSUMER_P50, of(row, Metric::P50));
-            data.add(subject, CONSUMER_P99, of(row, Metric::P99));
+            for (quantities, quantile) in
+                [([PRODUCER_P50, CONSUMER_P50], 0.5), ([PRODUCER_P99, CONSUMER_P99], 0.99)]
+            {
+                data.add(
+                    subject,
+                    quantities[0],
+                    self.latency(row, |it| it.publish.as_ref(), quantile),
+                );
+                data.add(
+                    subject,
+                    quantities[1],
+                    self.latency(row, |it| it.histogram.as_ref(), quantile),
+                );
+            }
         };
         for source in self.sources() {
             let subject = Subject::new(source.name, None);
@@ -162,18 +208,22 @@ impl<'a> HotColdResults<'a> {
         add_live(&mut data, &Subject::new(NO_READER, None), ALONE);
         data.add(&Subject::new(MEMORY.name, None), LARGEST_LAG, self.hot_until());
         lag::add_to(&mut data, &self.lags);
+        self.decision.iter().for_each(|it| it.add_to(&mut data));
         data
     }
 
-    /// The median of the trials' percentiles of the live producers' latencies, and their range. One
-    /// host stall would decide a percentile of all trials together.
-    fn publish(&self, row: &str, quantile: f64) -> Option<Estimate> {
-        let trials = self.trials.valid(self.case(row));
-        let (each, mut all) =
-            (trials.iter().filter_map(|it| it.row.publish.as_ref()), Latencies::default());
+    /// A percentile of a row's trials together, with the range of the single ones.
+    fn latency(
+        &self,
+        row: &str,
+        of: fn(&TrialRow) -> Option<&Latencies>,
+        quantile: f64,
+    ) -> Option<Estimate> {
+        let (trials, mut all) = (self.trials.valid(self.case(row)), Latencies::default());
+        let each = trials.iter().filter_map(|it| of(&it.row));
         each.clone().for_each(|latencies| all.merge(latencies));
-        let has_enough_samples = all.percentile_us(quantile).is_some();
-        Estimate::median(each.map(|it| it.percentile_ms(quantile))).filter(|_| has_enough_samples)
+        let value = Some(all.percentile_ms(quantile)).filter(|ms| *ms > 0.0)?;
+        Some(Estimate::new(value, each.map(|it| it.percentile_ms(quantile))))
     }
 
     fn cases(&self) -> impl Iterator<Item = &Case> {
@@ -195,11 +245,11 @@ impl<'a> HotColdResults<'a> {
     }
 
     fn shape(&self) -> String {
-        let Rows { readers, partitions, .. } = *self.rows;
-        let (readers, log) = (counted(readers as usize, "reader"), self.old_bytes(CACHED.fetch));
+        let (readers, log) =
+            (counted(self.rows.readers as usize, "reader"), self.old_bytes(CACHED.fetch));
         let own = Some(self.old_bytes(DONTCACHE.fetch)).filter(|own| *own != log);
-        let own = own.map_or(String::new(), |own| format!(", or of {own} with dontcache"));
-        format!("{readers} of {log} in {}{own}.", counted(partitions as usize, "partition"))
+        let own = own.map_or(String::new(), |own| format!(" ({own} with dontcache)"));
+        format!("The old log has {log}{own}, and {readers}.")
     }
 
     fn method(&self) -> Vec<String> {
@@ -213,7 +263,8 @@ impl<'a> HotColdResults<'a> {
         let local = format!(
             "{cold} A cold trial counts only if the device read its bytes. A cold reader beside \
              the live records has no rate limit, and the hot one is held to the median speed of \
-             the first cold ones."
+             the first cold ones. The replays are held to shares of that speed. The server checks \
+             the CRC of cold batches unless --check-reads is off."
         );
         let remote = "A remote trial counts only if a restart had emptied the chunk cache, and \
                       downloads covered 90 % of the bytes served. The time to the first record is \
@@ -262,16 +313,11 @@ impl<'a> HotColdResults<'a> {
         }))
     }
 
-    /// A round rate of appends in MB/s, well below that of cold reads, by which a lag becomes a
-    /// time.
-    fn append_rate(&self) -> f64 {
-        let cold = self.value(CACHED.name, THROUGHPUT).map_or(0.0, |it| it.value);
-        10f64.powf((cold / 4.0).log10().floor()).max(1.0)
-    }
-
+    /// The time in which the live load appends so many 10^9 bytes.
     fn as_time(&self, gb: f64) -> String {
-        let rate = self.append_rate();
-        format!("{} of appends at {} MB/s", duration(gb * 1e3 / rate), thousands(rate as i64))
+        self.load_mb_per_s().map_or("an unknown time".into(), |rate| {
+            format!("{} of this load", duration(gb * 1e3 / rate))
+        })
     }
 
     fn reach(&self) -> Option<Sentence> {
@@ -283,15 +329,6 @@ impl<'a> HotColdResults<'a> {
         let lag = lag::hot_until(&self.lags)?;
         let memory_gb = available_bytes().map(|bytes| bytes as f64 / 1e9);
         Some(if lag::is_reclaimed(&self.lags) { Estimate::new(lag.low, memory_gb) } else { lag })
-    }
-
-    /// The first cold readers displace what producers have cached, which can be slower.
-    fn lagging_speed(&self) -> Option<Sentence> {
-        let speed = Estimate::median(lag::cold_speeds(&self.lags))?.text(rounded, "MB/s");
-        Some(Sentence::new(
-            format!("Beside the producers, the readers beyond that lag had {speed}"),
-            "",
-        ))
     }
 
     /// Warns of the conclusion that `dontcache` speeds reads up, if its log may be the cause.
@@ -306,8 +343,8 @@ impl<'a> HotColdResults<'a> {
     fn unknown_reach(&self) -> Option<Sentence> {
         let gb = available_bytes().filter(|_| self.lags.is_empty())? as f64 / 1e9;
         let text = format!(
-            "that needs the --budget and the space for a log beyond the {} GB of available memory, \
-             which can hold up to {}.",
+            "that needs the --budget and the space for a log beyond the memory. Its free {} GB \
+             would hold {}.",
             rounded(gb),
             self.as_time(gb)
         );
@@ -317,59 +354,38 @@ impl<'a> HotColdResults<'a> {
     /// A ratio to hot reads that their client has limited would flatter the cold ones.
     fn cost(&self) -> Option<Sentence> {
         let [cold, hot] = [CACHED.name, MEMORY.name].map(|it| self.value(it, THROUGHPUT));
-        let (cold, hot, rate) = (cold?, hot?, self.append_rate());
+        let (cold, hot) = (cold?, hot?);
         let lead = format!(
             "Cold reads reach {}, and hot ones {}",
             cold.text(rounded, "MB/s"),
             hot.text(rounded, "")
         );
         let ratio = self.ratio(CACHED.fetch, MEMORY.fetch, Metric::Throughput);
-        let compared =
-            match ratio.filter(Ratio::is_conclusive).and_then(|it| Some((it.blocks.range?, it))) {
-                _ if bottleneck(self.trials, self.case(MEMORY.fetch))
-                    == Some(Bottleneck::ClientCpu) =>
-                {
-                    "the load's CPU limited the hot ones, and ".to_string()
-                }
-                Some((range, ratio)) => {
-                    format!("cold has {} ({}), and ", ratio.phrase(), interval(range))
-                }
-                None => "their ratio is inconclusive, and ".to_string(),
-            };
-        let hour = duration(3600.0 * rate / (cold.value - rate).max(f64::MIN_POSITIVE));
-        let text =
-            format!("{compared}an hour's lag at {} MB/s takes {hour}.", thousands(rate as i64));
-        Some(Sentence::new(lead, if cold.value > rate { text } else { String::new() }))
+        let text = match ratio.filter(Ratio::is_conclusive) {
+            _ if bottleneck(self.trials, self.case(MEMORY.fetch))
+                == Some(Bottleneck::ClientCpu) =>
+            {
+                "the load's CPU limited the hot ones.".to_string()
+            }
+            Some(ratio) => format!("cold has {}.", ratio.phrase()),
+            None => "their ratio is inconclusive.".to_string(),
+        };
+        Some(Sentence::new(lead, text))
     }
 
-    /// Says what a cold reader does to the latency of live producers, beyond what any reader does.
-    fn interference(&self) -> Option<Sentence> {
-        let rows = [(NO_READER, ALONE), (MEMORY.name, MEMORY.live), (CACHED.name, CACHED.live)];
-        if let Some((name, _)) =
-            rows.into_iter().find(|it| is_overloaded(self.trials, self.case(it.1)))
-        {
-            let beside =
-                if name == NO_READER { "".into() } else { format!(" beside a {name} reader") };
-            let lead = format!("The server did not keep up with the live records{beside}");
-            return Some(Sentence::new(lead, "their latencies show how long the queue grew."));
-        }
-        // The hot reader is no control if the speed of the cold one could not be measured first.
-        matches!(&self.case(MEMORY.live).workload, Workload::Endtoend(it) if it.pace.is_some())
-            .then_some(())?;
-        let names = [CACHED.name, MEMORY.name, NO_READER];
-        let has_p99 = names.iter().all(|name| self.value(name, PRODUCER_P99).is_some());
-        let (shown, name) = if has_p99 { (PRODUCER_P99, "p99") } else { (PRODUCER_P50, "p50") };
-        let [cold, hot, alone] = names.map(|name| self.value(name, shown));
+    /// The table's latencies differ only by the disk if both readers had the same speed.
+    fn unequal_readers(&self) -> Option<Sentence> {
         let [cold_speed, hot_speed] = [CACHED.live, MEMORY.live]
             .map(|row| self.trials.median(self.case(row), beside_mb_per_s));
-        let lead = format!(
-            "Live producers have a {name} of {} beside a cold reader, {} beside {}, and {} alone",
-            cold?.text(rounded, "ms"),
-            hot?.text(rounded, ""),
-            hot_reader(hot_speed? / cold_speed?),
-            alone?.text(rounded, "")
-        );
-        Some(Sentence::new(lead, ""))
+        let times = Some(hot_speed? / cold_speed?)
+            .filter(|it| !(1.0 / SAME_SPEED..=SAME_SPEED).contains(it))?;
+        Some(Sentence::new(
+            format!(
+                "Beside the producers, the hot reader had {} the cold one's speed",
+                factor(times)
+            ),
+            "",
+        ))
     }
 
     /// Compares `dontcache` with the default. Returns `None` unless both have all their values,
@@ -404,7 +420,16 @@ impl<'a> HotColdResults<'a> {
                 self.value(name, it.1).map_or("-".into(), |it| rounded(it.value))
             };
             let is_missing = name != NO_READER && self.value(name, THROUGHPUT).is_none();
-            let remark = if is_missing { "not measured" } else { "" }.into();
+            let live = self.sources().find(|it| it.name == name).map_or(ALONE, |it| it.live);
+            let is_behind = is_overloaded(self.trials, self.case(live));
+            let remark = if is_missing {
+                "not measured"
+            } else if is_behind {
+                "falls behind"
+            } else {
+                ""
+            }
+            .into();
             TableRow {
                 remark,
                 ..TableRow::new(name, columns.iter().map(text).map(TableCell::new).collect())
@@ -430,7 +455,8 @@ impl<'a> HotColdResults<'a> {
     fn charts(&self) -> Vec<Chart> {
         let bar = |source: Source| (source.name.to_string(), self.case(source.fetch));
         let sources: Vec<_> = self.sources().map(bar).collect();
-        let mut all = lag::charts(&self.data);
+        let mut all = Vec::from_iter(self.decision.as_ref().and_then(Decision::chart));
+        all.extend(lag::charts(&self.data));
         if let Some(mut speed) = bars(self.trials, Metric::Throughput, &sources) {
             speed.title = "Fetch throughput by the source of the records".into();
             speed.note = self.shape();
@@ -441,30 +467,10 @@ impl<'a> HotColdResults<'a> {
         let live = [CACHED.live, MEMORY.live, ALONE, DONTCACHE.live].into_iter().chain(remote);
         let live = live.map(|row| (row.into(), self.case(row)));
         all.push(Chart::Curves(LineChart {
-            note: "10,000 records/s, ten per request; a cold reader has no rate limit.".into(),
+            note: "The cold reader has no rate limit, and host stalls are left out.".into(),
             up: "milliseconds until the consumer has the record".into(),
             ..latency_chart(self.trials, "Latency of a live consumer by percentile", live)
         }));
         all
-    }
-}
-
-/// Names the hot reader beside the live records by the speed that it had, as a multiple of the cold
-/// reader's.
-fn hot_reader(speed: f64) -> String {
-    if (1.0 / SAME_SPEED..=SAME_SPEED).contains(&speed) {
-        "an equally fast hot one".into()
-    } else {
-        format!("a hot one of {} its speed", factor(speed))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_hot_reader_is_called_equally_fast_only_if_it_was() {
-        assert_eq!(super::hot_reader(0.9), "an equally fast hot one");
-        assert_eq!(super::hot_reader(0.19), "a hot one of 0.19x its speed");
-        assert_eq!(super::hot_reader(2.2), "a hot one of 2.2x its speed");
     }
 }

@@ -176,9 +176,13 @@ impl PeakLoad {
     /// The drives alone, with `jobs` that each have `depth` requests of `kib` in flight.
     fn drives(self, name: &str, jobs: u32, (kib, depth): (u32, u32), more: &str) -> CeilingCase {
         let words = if self.kind.is_read() {
-            format!("read --log {} --depth {depth}", self.hardware.job_files(jobs))
+            // A smaller file than the row's log might fit into a cache below the kernel.
+            format!("read --log {} --depth {depth}", self.log_bytes())
         } else {
-            format!("dsync --record 65536 --batch {} --connections 1 --window {depth}", kib / 64)
+            format!(
+                "append-dsync --record 65536 --batch {} --connections 1 --window {depth}",
+                kib / 64
+            )
         };
         CeilingCase {
             case: Case::parse(name, &format!("ceiling --threads {jobs} --of {words} {more}"), None),

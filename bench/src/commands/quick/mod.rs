@@ -8,6 +8,7 @@ mod rows;
 
 use std::cell::OnceCell;
 use std::path::PathBuf;
+use std::process::ExitCode;
 use std::rc::Rc;
 
 use clap::Args;
@@ -16,6 +17,7 @@ use serde_json::json;
 
 use super::flags::{CommonArgs, LimitArgs, TimeArgs};
 use super::sizing::Hardware;
+use super::sweep::Sweep;
 use super::{CommandOutput, Experiment, RunResults, quoted, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
@@ -82,7 +84,8 @@ impl QuickArgs {
     }
 }
 
-pub fn main(flags: &QuickArgs) -> Result<(), String> {
+pub fn main(flags: &QuickArgs, sweep: &Sweep) -> Result<ExitCode, String> {
+    sweep.only(|_| false, "it searches its own loads, so sweep yours with `produce`")?;
     let mut experiment = define(flags)?;
     let peaks = Rc::new(OnceCell::new());
     let (found, shards) = (Rc::clone(&peaks), flags.common.threads.shards);
@@ -191,5 +194,5 @@ fn output(flags: &QuickArgs, run: &RunResults<'_>, peaks: &Peaks) -> CommandOutp
         "usual_sentinel_us": median(&mut flushes),
     });
     let details = json!({ "peaks": verdict.rows });
-    CommandOutput { report, details, more, files: Vec::new() }
+    CommandOutput { report, details, more, ..CommandOutput::default() }
 }

@@ -16,6 +16,7 @@ use crate::report::{
 use crate::text::{counted, duration, rounded};
 use crate::trials::Trial;
 use crate::trials::metric::Metric;
+use crate::trials::search::SEARCH_BLOCK;
 
 /// A row at this share of its ceiling is limited by it.
 const AT_CEILING: f64 = 0.85;
@@ -31,8 +32,9 @@ const SHARE: Quantity = Quantity { metric: "share of the ceiling", unit: "x" };
 const METHOD: &str = "A search raised shards, depth and request size until the throughput stopped \
     rising. The loads that it found then ran in interleaved trials, with records of 1 KiB. A row \
     is their median, and includes the write-back that its acks did not wait for. A ceiling is the \
-    best trial of a program that only writes, reads or sends. A share divides each trial by the \
-    best ceiling of its own block. Size x depth is that of a request, and the number in flight.";
+    median of a program that only writes, reads or sends, in the same blocks of trials. Like a \
+    log, it writes new blocks. A share's range has the ratios within each block. Size x depth is \
+    that of a request, and the number in flight.";
 
 /// A row of the table, and of the JSON's `details.peaks`.
 #[derive(Clone, Debug, Serialize)]
@@ -54,7 +56,7 @@ pub struct Measurement {
     cpu_s_per_gb: Option<f64>,
     /// In MB/s, or the p50 in milliseconds for a single append.
     ceiling: Option<f64>,
-    /// The ratios to the best ceiling of the same block, and their number.
+    /// The ratio to the ceiling, with the range of those within each block, and their number.
     share: Option<Estimate>,
     pairs: usize,
     limited_by: &'static str,
@@ -84,10 +86,18 @@ fn ceiling_rows<'a>(run: &RunResults<'a>, peak: &Peak) -> Vec<&'a TrialRow> {
     all.map(|it| &it.row).filter(|row| row.is_valid()).collect()
 }
 
-/// The best trial counts, because a ceiling says what the hardware can do.
-fn best_trial<'a>(run: &RunResults<'a>, peak: &Peak) -> Option<&'a TrialRow> {
-    let rows = ceiling_rows(run, peak).into_iter();
-    rows.max_by(|a, b| score(peak.load.kind, a).total_cmp(&score(peak.load.kind, b)))
+/// The median over the blocks, each with its best trial. The search's short trials count only if
+/// there are no others.
+fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
+    let (mut rows, kind) = (ceiling_rows(run, peak), peak.load.kind);
+    let has_blocks = rows.iter().any(|row| row.block != SEARCH_BLOCK);
+    rows.retain(|row| row.block != SEARCH_BLOCK || !has_blocks);
+    rows.sort_by(|a, b| a.block.cmp(&b.block).then(score(kind, b).total_cmp(&score(kind, a))));
+    rows.dedup_by_key(|row| row.block);
+    let value = |row: &TrialRow| {
+        if kind == PeakKind::Single { Some(Metric::P50.of(row)? / 1e3) } else { mb_per_s(row) }
+    };
+    Some(Estimate::median(rows.into_iter().filter_map(value))?.value)
 }
 
 /// Divides each trial of a row by the best ceiling of its block, because a drive's speed changes.
@@ -99,11 +109,6 @@ fn shares(run: &RunResults<'_>, peak: &Peak) -> Vec<f64> {
     };
     let own = run.trial_set().valid(&peak.load.case());
     own.into_iter().filter(|_| peak.load.kind != PeakKind::Single).filter_map(share).collect()
-}
-
-fn ceiling(run: &RunResults<'_>, peak: &Peak) -> Option<f64> {
-    let (best, is_single) = (best_trial(run, peak)?, peak.load.kind == PeakKind::Single);
-    if is_single { Some(Metric::P50.of(best)? / 1e3) } else { mb_per_s(best) }
 }
 
 /// `share` is that of the ceiling, and `bound` the resource that most trials saturated. A drive
@@ -130,11 +135,8 @@ fn limited_by(
         (_, Bottleneck::ServerCpu) => "shard CPU",
         (_, Bottleneck::ClientCpu) => "load CPU",
         (PeakKind::Os, Bottleneck::Device) => "write-back",
-        (PeakKind::Os | PeakKind::Cached, _) => "round trips",
-        _ if alone.is_none() => "unknown",
         _ if is_at_drive => "drive at depth",
-        (PeakKind::Cold, _) => "read path",
-        _ => "write path",
+        _ => "unknown",
     }
 }
 
@@ -143,7 +145,8 @@ fn measurement(run: &RunResults<'_>, peak: &Peak) -> Option<Measurement> {
     let (speed, ceiling) = (trial_set.median(&case, mb_per_s)?, ceiling(run, peak));
     let bound = values::bottleneck(trial_set, &case)?;
     let (latencies, shares) = (trial_set.latencies_with_stalls(&case), shares(run, peak));
-    let share = Estimate::median(shares.iter().copied());
+    let share = ceiling.filter(|_| !shares.is_empty());
+    let share = share.map(|ceiling| Estimate::new(speed / ceiling, shares.iter().copied()));
     Some(Measurement {
         kind: load.kind,
         name: load.kind.name(),
@@ -327,9 +330,9 @@ impl<'a> PeakReport<'a> {
             let (value, method) =
                 (rounded(ceiling(self.run, peak)?), &peak.ceiling.as_ref()?.method);
             match peak.load.kind {
-                PeakKind::Durable => {
-                    Some(format!("O_DIRECT + RWF_DSYNC writes {value} MB/s ({method})"))
-                }
+                PeakKind::Durable => Some(format!(
+                    "O_DIRECT + RWF_DSYNC writes {value} MB/s to new blocks ({method})"
+                )),
                 PeakKind::Single => Some(format!("one small write {value} ms (p50, {method})")),
                 PeakKind::Cold => Some(format!("O_DIRECT reads {value} MB/s ({method})")),
                 _ => None,

@@ -7,28 +7,30 @@ use std::path::Path;
 use serde::Deserialize;
 use toml::{Spanned, Table, Value};
 
-use super::rows::Descriptions;
 use super::targets::CostRatio;
+use crate::commands::question::{Descriptions, baseline};
+use crate::commands::sweep::{self, Setting, VARIANTS_MAX};
+use crate::commands::user_file;
 use crate::harness::workload::{Case, Workload};
 
+/// The first [`FOR_USERS`] are for users, and the others serve ringlog's development.
 pub const BUILT_IN: [(&str, &str); 13] = [
     ("codecs", include_str!("../../../experiments/codecs.toml")),
     ("tls", include_str!("../../../experiments/tls.toml")),
     ("transactions", include_str!("../../../experiments/transactions.toml")),
+    ("neighbours", include_str!("../../../experiments/neighbours.toml")),
     ("scale", include_str!("../../../experiments/scale.toml")),
     ("ceiling", include_str!("../../../experiments/ceiling.toml")),
     ("prealloc", include_str!("../../../experiments/prealloc.toml")),
     ("fetch-paths", include_str!("../../../experiments/fetch-paths.toml")),
     ("connections", include_str!("../../../experiments/connections.toml")),
-    ("neighbours", include_str!("../../../experiments/neighbours.toml")),
     ("compaction", include_str!("../../../experiments/compaction.toml")),
     ("client", include_str!("../../../experiments/client.toml")),
     ("control", include_str!("../../../experiments/control.toml")),
     ("peers", include_str!("../../../experiments/peers.toml")),
 ];
 
-/// Maximum rows of a file after its lists are expanded. More are taken for a mistake.
-const ROWS_MAX: usize = 1000;
+pub const FOR_USERS: usize = 4;
 const SECONDS: RangeInclusive<f64> = 0.05..=3600.0;
 const WORKS: [&str; 5] = ["produce", "fetch", "endtoend", "restart", "ceiling"];
 
@@ -80,23 +82,23 @@ fn one() -> f64 {
 }
 
 impl ExperimentFile {
-    /// Opens a built-in experiment by its name, or a file by its path.
-    pub fn open(name: &str) -> Result<Self, String> {
+    /// Opens a built-in experiment by its name, or a file by its path. The flags in `given`
+    /// override those of each row.
+    pub fn open(name: &str, given: &[Setting]) -> Result<Self, String> {
         if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
-            return Self::parse(name, text);
+            return Self::parse(name, text, given);
         }
-        let bytes = std::fs::read(name).map_err(|error| {
+        let text = user_file::text(Path::new(name)).map_err(|why| {
             let known = BUILT_IN.map(|(name, _)| name).join(", ");
             let known = format!("tailing, fan-out, backlog, hotcold, shapes, {known}");
-            format!("{name}: {error}; name a file or one of these: {known}")
+            let advice = format!("; name a file or one of these: {known}");
+            format!("{name}: {why}{}", if Path::new(name).exists() { "" } else { &advice })
         })?;
-        let text = ringlog_client::internals::files::text(&bytes)
-            .map_err(|why| format!("{name}: {why}"))?;
         let stem = Path::new(name).file_stem().unwrap_or_default().to_string_lossy();
-        Self::parse(&stem, &text)
+        Self::parse(&stem, &text, given).map_err(user_file::printable)
     }
 
-    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
+    fn parse(name: &str, text: &str, given: &[Setting]) -> Result<Self, String> {
         let form: FileFormat = toml::from_str(text).map_err(|error| format!("{name}: {error}"))?;
         let rounds = form.rounds.unwrap_or(1);
         if !(1..=1000).contains(&rounds) || !SECONDS.contains(&form.seconds) {
@@ -108,15 +110,15 @@ impl ExperimentFile {
             let before = text.get(..row.span().start).unwrap_or_default();
             let line = 1 + before.matches('\n').count();
             let place = format!("{name}, line {line}, row {}", number + 1);
-            let more = form.cases(row.get_ref()).map_err(|why| format!("{place}: {why}"))?;
+            let more = form.cases(row.get_ref(), given).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
-            for Variant { case, about, suffix } in more {
+            for RowCase { case, about, suffix } in more {
                 suffixes.push(suffix);
                 descriptions.extend(about.map(|about| (case.name.clone(), about)));
                 cases.push(case);
             }
-            if cases.len() > ROWS_MAX {
-                return Err(format!("{name}: more than {ROWS_MAX} rows"));
+            if cases.len() > VARIANTS_MAX {
+                return Err(format!("{name}: more than {VARIANTS_MAX} rows"));
             }
         }
         resolve_baselines(&mut cases, &suffixes);
@@ -147,21 +149,8 @@ fn resolve_baselines(cases: &mut [Case], suffixes: &[String]) {
     }
 }
 
-/// The baseline of `case`: the case named in `against` with the same rate. It is an error if no
-/// case has that name.
-pub fn baseline<'c>(case: &Case, all: &'c [Case]) -> Result<Option<&'c Case>, String> {
-    let Some(name) = &case.against else { return Ok(None) };
-    let mut named = all.iter().filter(|other| other.name == *name).peekable();
-    if named.peek().is_none() {
-        return Err(format!("against '{name}': no row has this name"));
-    }
-    let rate = case.workload.rate();
-    // If none has the same rate, there is nothing to compare.
-    Ok(named.find(|other| other.workload.rate() == rate))
-}
-
 /// A row of the file with one value from each of its lists.
-struct Variant {
+struct RowCase {
     case: Case,
     /// The description by which sentences and charts name the row.
     about: Option<String>,
@@ -171,7 +160,7 @@ struct Variant {
 
 impl FileFormat {
     /// The cases of a row: one, or one for each combination of the values in its lists.
-    fn cases(&self, row: &Table) -> Result<Vec<Variant>, String> {
+    fn cases(&self, row: &Table, given: &[Setting]) -> Result<Vec<RowCase>, String> {
         let text = |key: &str| row.get(key).and_then(Value::as_str);
         let name = text("name").ok_or("it has no name")?;
         let work = text("work").ok_or("it has no work")?;
@@ -185,58 +174,25 @@ impl FileFormat {
         };
         let mut flags = all.clone();
         flags.extend(row.clone());
-        let mut variants = vec![(vec![work.to_string()], String::new())];
-        for (key, value) in &flags {
-            if ["name", "about", "work", "against"].contains(&key.as_str()) {
-                continue;
-            }
-            let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-            let mut longer = Vec::new();
-            for (words, suffix) in &variants {
-                for one in values {
-                    let mut words = words.clone();
-                    words.extend(word(key, one)?);
-                    // Rows that differ only in their rate make one curve, so they share a name.
-                    // Values of other lists become part of the name.
-                    let suffix = if values.len() > 1 && key != "rate" {
-                        format!("{suffix}, {key} {}", plain(one))
-                    } else {
-                        suffix.clone()
-                    };
-                    longer.push((words, suffix));
-                }
-            }
-            variants = longer;
-            if variants.len() > ROWS_MAX {
-                return Err(format!("its lists make more than {ROWS_MAX} rows"));
-            }
-        }
-        let case = |(words, suffix): (Vec<String>, String)| {
-            let case = Case {
-                name: format!("{name}{suffix}"),
-                against: text("against").map(String::from),
-                workload: Workload::parse(words)?,
-            };
-            let about = text("about").map(|about| format!("{about}{suffix}"));
-            Ok(Variant { case, about, suffix })
+        flags.retain(|key, _| !["name", "about", "work", "against"].contains(&key));
+        let case = |mut variant: sweep::Variant| {
+            variant
+                .settings
+                .retain(|own| !(own.is_run_flag() && given.iter().any(|it| it.name == own.name)));
+            let (workload, suffix) = (
+                Workload::parse([work.into()].into_iter().chain(variant.words()))?,
+                variant.suffix(),
+            );
+            let case =
+                Case { against: text("against").map(String::from), ..variant.case(name, workload) };
+            Ok(RowCase {
+                case,
+                about: text("about").map(|about| format!("{about}{suffix}")),
+                suffix,
+            })
         };
-        variants.into_iter().map(case).collect()
-    }
-}
-
-fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), String::from)
-}
-
-/// Turns `key = value` into a flag. `false` leaves the flag out.
-fn word(key: &str, value: &Value) -> Result<Option<String>, String> {
-    match value {
-        Value::Boolean(false) => Ok(None),
-        Value::Boolean(true) => Ok(Some(format!("--{key}"))),
-        Value::String(_) | Value::Integer(_) | Value::Float(_) => {
-            Ok(Some(format!("--{key}={}", plain(value))))
-        }
-        _ => Err(format!("{key}: give a text, a number, true, false, or a list of these")),
+        let settings = sweep::overridden(Setting::of_table(&flags)?, given);
+        sweep::expand(&settings)?.into_iter().map(case).collect()
     }
 }
 
@@ -247,7 +203,7 @@ mod tests {
     #[test]
     fn what_comes_with_the_program_can_be_run() {
         for (name, _) in BUILT_IN {
-            let experiment = ExperimentFile::open(name).unwrap();
+            let experiment = ExperimentFile::open(name, &[]).unwrap();
             assert!(!experiment.cases.is_empty() && !experiment.question.is_empty(), "{name}");
             for case in &experiment.cases {
                 assert!(baseline(case, &experiment.cases).is_ok(), "{name}: {case:?}");
@@ -273,11 +229,11 @@ mod tests {
             work = "produce"
             record = [100, 1000]
         "#;
-        let cases = ExperimentFile::parse("x", text).unwrap().cases;
+        let cases = ExperimentFile::parse("x", text, &[]).unwrap().cases;
         assert_eq!(cases.len(), 6 + 2);
         assert_eq!(cases[0].name, "os, record 100");
         assert_eq!(cases[5].against.as_deref(), Some("group, record 1000"));
-        assert!(cases.iter().all(|case| case.workload.load().contains("3 connections")));
+        assert!(cases.iter().all(|case| case.workload.load().shape.connections == 3));
         assert_eq!(cases.iter().filter_map(|case| case.workload.rate()).sum::<f64>(), 120.0);
     }
 
@@ -291,7 +247,7 @@ mod tests {
                 { name = "more", work = "produce", batch = [2, 4], against = "plain" },
             ]
         "#;
-        let cases = ExperimentFile::parse("x", text).unwrap().cases;
+        let cases = ExperimentFile::parse("x", text, &[]).unwrap().cases;
         assert_eq!(cases[5].name, "more, batch 4, record 1000");
         assert_eq!(cases[5].against.as_deref(), Some("plain, record 1000"));
     }
@@ -299,17 +255,18 @@ mod tests {
     #[test]
     fn a_slip_is_reported_with_its_row() {
         let parse = |row: &str| {
-            ExperimentFile::parse("x", &format!("question = \"?\"\n\n[[row]]\n{row}")).unwrap_err()
+            ExperimentFile::parse("x", &format!("question = \"?\"\n\n[[row]]\n{row}"), &[])
+                .unwrap_err()
         };
         let lost = parse("name = \"a\"\nwork = \"fetch\"\nagainst = \"b\"");
         assert!(lost.contains("line 3") && lost.contains("'b'"), "{lost}");
         assert!(parse("name = \"a\"").contains("row 1: it has no work"));
         assert!(parse("name = \"a\"\nwork = \"sing\"").contains("produce"));
-        let unknown = parse("name = \"a\"\nwork = \"fetch\"\nrate = 5");
-        assert!(unknown.contains("row 1") && unknown.contains("--rate"), "{unknown}");
-        let huge = (0..ROWS_MAX + 2).map(|n| n.to_string()).collect::<Vec<_>>().join(",");
+        let unknown = parse("name = \"a\"\nwork = \"fetch\"\npace = 5");
+        assert!(unknown.contains("row 1") && unknown.contains("--pace"), "{unknown}");
+        let huge = (0..VARIANTS_MAX + 2).map(|n| n.to_string()).collect::<Vec<_>>().join(",");
         let many = parse(&format!("name = \"a\"\nwork = \"produce\"\nrate = [{huge}]"));
         assert!(many.contains("more than"), "{many}");
-        assert!(ExperimentFile::open("nothing.toml").unwrap_err().contains("hotcold"));
+        assert!(ExperimentFile::open("nothing.toml", &[]).unwrap_err().contains("hotcold"));
     }
 }

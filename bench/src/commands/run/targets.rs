@@ -60,10 +60,16 @@ impl CostRatio {
     }
 }
 
+fn commits_per_s(case: &Case, trials: TrialSet<'_>) -> Option<f64> {
+    let Workload::Produce(row) = &case.workload else { return None };
+    row.transactions.filter(|load| load.commits)?;
+    trials.median(case, |row| Some(row.requests as f64 / row.seconds))
+}
+
 pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> CommandOutput {
     let (trials, plan) = (run.trial_set(), &run.experiment.plan);
     let (mut sentences, mut entries, mut details) = (Vec::new(), Vec::new(), Vec::new());
-    let mut notes = Vec::new();
+    let (mut notes, mut missed) = (Vec::new(), None);
     for (cost, (row, baseline, _)) in ratios.iter().zip(&plan.pairs) {
         let is_slow = is_overloaded(trials, row) || is_overloaded(trials, baseline);
         let comparisons = plan.comparisons(row, baseline, cost.metric);
@@ -71,14 +77,14 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
         let Some(ratio) = ratio.filter(|_| !is_slow) else {
             let why = if is_slow { "the server did not keep up." } else { "a value is missing." };
             sentences.push(Sentence::new(format!("No ratio for {}", cost.name), why));
+            missed = missed.or(Some(format!("there is no ratio for {}", cost.name)));
             continue;
         };
         let verdict = cost.verdict(row, &ratio, trials);
-        let load =
-            if let Workload::Produce(load) = &row.workload { load.transactions } else { None };
-        let has_commits = load.is_some_and(|load| load.commits);
-        let commits =
-            trials.median(row, |row| has_commits.then(|| row.requests as f64 / row.seconds));
+        if verdict == Some("missed") {
+            missed = Some(format!("{} has missed its target", cost.name));
+        }
+        let commits = commits_per_s(row, trials);
         let logins = trials.median(row, |row| row.logins_per_s);
         let rate = logins.zip(Some("logins")).or(commits.zip(Some("commits")));
         let at = rate.map_or(String::new(), |(rate, of)| format!(", at {} {of}/s", precise(rate)));
@@ -122,5 +128,10 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
         method: vec![METHOD.into()],
         ..RunReport::default()
     };
-    CommandOutput { report, details: json!({ "ratios": details }), ..CommandOutput::default() }
+    CommandOutput {
+        report,
+        details: json!({ "ratios": details }),
+        missed,
+        ..CommandOutput::default()
+    }
 }

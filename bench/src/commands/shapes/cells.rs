@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::commands::flags::EngineArg;
 use crate::harness::workload::{
-    BatchFetches, Case, ConnectionArgs, FetchWorkload, ProduceWorkload, Workload,
+    Case, ConnectionArgs, FetchWorkload, Load, ProduceWorkload, Workload,
 };
 use crate::load::records::RecordSpec;
 use crate::server::target::ServerSpec;
@@ -113,13 +113,15 @@ impl Cell {
 
     pub fn case(self, engine: EngineArg, is_smoke: bool) -> Case {
         let (size, shape) = (SIZES[self.size], CLIENTS[self.clients]);
-        let records = RecordSpec::plain(size.record, size.batch);
+        let load = Load {
+            is_batched: true,
+            ..Load::closed(RecordSpec::plain(size.record, size.batch), shape)
+        };
         let engine = engine.name();
         let log_max = if is_smoke { LOG_BYTES_MAX_SMOKE } else { LOG_BYTES_MAX };
         let target = |policy: &str| ServerSpec::with_flags(format!("--engine {engine}{policy}"));
-        let produce = |policy| {
-            Workload::Produce(ProduceWorkload::new(records.clone(), target(policy), None, shape))
-        };
+        let produce =
+            |policy| Workload::Produce(ProduceWorkload::new(load.clone(), target(policy)));
         let workload = match self.load {
             LoadKind::ProduceOs => produce(" --flush os"),
             LoadKind::ProduceGroup => produce(" --flush group"),
@@ -127,12 +129,11 @@ impl Cell {
                 target: target(""),
                 log: log_max.min(size.bytes * LOG_BATCHES_MAX),
                 cold: false,
-                connections: shape.connections,
-                partitions: 1,
+                load,
                 seeks: false,
                 timed: false,
                 as_group: false,
-                replies: Some(BatchFetches { batch: records.clone(), window: shape.window }),
+                by_batch: true,
             }),
         };
         Case::new(format!("{} {engine}", self.name()), workload)

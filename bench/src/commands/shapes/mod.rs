@@ -8,12 +8,12 @@ mod cliffs;
 mod report;
 mod results;
 
+use std::process::ExitCode;
 use std::rc::Rc;
-
-use clap::Args;
 
 use super::flags::{EngineArg, ExperimentArgs, LimitArgs, TimeArgs};
 use super::sizing::WRITES_IN_ROUNDS;
+use super::sweep::Setting;
 use super::{Experiment, run_experiment, schedule};
 use crate::harness::testbed::TrialSpan;
 use crate::harness::workload::Case;
@@ -23,7 +23,8 @@ use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, Recheck, RunSchedule, TrialPlan};
 use crate::trials::trial_set::TrialSet;
 use crate::units::parse_bytes;
-use cells::{CLIENTS, Cell, LoadKind, SIZES};
+pub use cells::LoadKind;
+use cells::{CLIENTS, Cell, SIZES};
 use report::build;
 use results::{CellResult, ShapeMap, cliffs};
 
@@ -40,37 +41,46 @@ const TRIALS_TO_CONFIRM: usize = 4;
 /// Maximum cells that are rechecked in one block.
 const RECHECKS_MAX: usize = 8;
 
-// The flags that choose a part of the map. No doc comment: clap would show it as the help text of
-// the command.
-#[derive(Args, Clone, Debug, Default)]
-#[command(next_help_heading = "A part of 'shapes'")]
+/// The part of the map that `--only`, `--connections` and `--record` choose.
+#[derive(Clone, Debug, Default)]
 pub struct ShapeFilter {
-    /// Measure only these loads
-    #[arg(long, value_enum, value_delimiter = ',', value_name = "LOAD")]
     only: Vec<LoadKind>,
-    /// Measure only these numbers of connections, such as 1,1000
-    #[arg(long, value_delimiter = ',', value_name = "N")]
-    connections: Vec<u32>,
-    /// Measure only requests with these bytes of records, such as 100,4KiB
-    #[arg(long, value_delimiter = ',', value_parser = parse_bytes, value_name = "BYTES")]
+    connections: Vec<u64>,
     record: Vec<u64>,
 }
 
 impl ShapeFilter {
-    pub fn is_whole(&self) -> bool {
+    pub fn new(only: &[LoadKind], given: &[Setting]) -> Result<Self, String> {
+        let mut filter = Self { only: only.to_vec(), ..Self::default() };
+        for Setting { name, values } in given.iter().filter(|it| !it.is_run_flag()) {
+            let list = match name.as_str() {
+                "connections" => &mut filter.connections,
+                "record" => &mut filter.record,
+                _ => return Err(format!("'shapes' has its own loads: leave out --{name}")),
+            };
+            *list = values
+                .iter()
+                .flat_map(|it| it.split(','))
+                .map(parse_bytes)
+                .collect::<Result<_, _>>()?;
+        }
+        Ok(filter)
+    }
+
+    fn is_whole(&self) -> bool {
         self.only.is_empty() && self.connections.is_empty() && self.record.is_empty()
     }
 
     fn has(&self, cell: Cell) -> bool {
         let (connections, bytes) = (CLIENTS[cell.clients].connections, SIZES[cell.size].bytes);
         (self.only.is_empty() || self.only.contains(&cell.load))
-            && (self.connections.is_empty() || self.connections.contains(&connections))
+            && (self.connections.is_empty() || self.connections.contains(&connections.into()))
             && (self.record.is_empty() || self.record.contains(&bytes))
     }
 
     /// The chosen cells. A number that no cell has is refused, because it would choose nothing.
     fn cells(&self) -> Result<Vec<Cell>, String> {
-        let numbers = CLIENTS.map(|clients| clients.connections);
+        let numbers = CLIENTS.map(|clients| u64::from(clients.connections));
         if let Some(other) = self.connections.iter().find(|one| !numbers.contains(one)) {
             return Err(format!("--connections {other}: 'shapes' has 1, 4, 16, 64 and 1000"));
         }
@@ -88,7 +98,7 @@ impl ShapeFilter {
     }
 }
 
-pub fn main(set: &ExperimentArgs, part: &ShapeFilter) -> Result<(), String> {
+pub fn main(set: &ExperimentArgs, part: &ShapeFilter) -> Result<ExitCode, String> {
     let mut cells = part.cells()?;
     if set.common.smoke && part.is_whole() {
         cells.retain(|cell| cell.size % 3 == 0 && cell.clients % 4 == 1);
@@ -124,7 +134,7 @@ fn define(set: &ExperimentArgs, map: &Rc<ShapeMap>) -> Experiment {
     let planned = |(group, case)| PlannedCase { group, ..PlannedCase::new(case, span, 1) };
     let pair = |cell: &Cell| {
         let [uring, syscall] = [EngineArg::Uring, EngineArg::Syscall].map(|it| map.case(*cell, it));
-        Some((uring?.clone(), syscall?.clone(), Metric::Throughput))
+        Some((uring?.clone(), syscall?.clone(), Metric::AckRate))
     };
     let left_out = Cell::all().filter(|cell| !cell.is_measurable());
     let suspects = map.clone();

@@ -71,7 +71,7 @@ impl ShapeMap {
                 let (uring, syscall) = both?;
                 median(&mut trials.ratios(uring, syscall, metric))
             };
-            let (rate_times, cpu_times) = (times(Metric::Throughput), times(Metric::Cpu));
+            let (rate_times, cpu_times) = (times(Metric::AckRate), times(Metric::Cpu));
             let compared = |metric| trials.compare(both?.0, both?.1, metric, 1, true);
             all.push(CellResult {
                 name: cell.name(),
@@ -85,7 +85,7 @@ impl ShapeMap {
                 syscall,
                 rate_times,
                 cpu_times,
-                rate_compared: compared(Metric::Throughput),
+                rate_compared: compared(Metric::AckRate),
                 cpu_compared: compared(Metric::Cpu),
                 rate: rate_times.map(Standing::of),
                 cpu: cpu_times.map(|times| Standing::of(1.0 / times)),

@@ -1,19 +1,18 @@
 //! Reads the workload files of the OpenMessaging Benchmark (YAML).
 
 use std::collections::BTreeMap;
-use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_saphyr::UserMessageFormatter;
 
-use super::WorkloadArgs;
 use super::long_run::LongRun;
-use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
-use crate::load::mixed::stamps::STAMP_BYTES;
-use crate::load::records::{RecordSpec, SizeRange};
+use crate::commands::sweep::{self, Setting};
+use crate::commands::user_file;
+use crate::harness::workload::{Load, MixedLoad, ProduceWorkload};
+use crate::load::stamps::STAMP_BYTES;
+use crate::server::target::ServerSpec;
 use crate::text::{counted, thousands};
 use crate::units::DURATION_MAX_S;
 
@@ -36,23 +35,18 @@ pub const BUILT_IN: [(&str, &str, &str); 3] = [
     ),
 ];
 
-const FILE_BYTES_MAX: u64 = 1 << 20;
-/// The settings of the OpenMessaging Benchmark's Kafka driver: `linger.ms`, `batch.size` less some
-/// headroom, and `max.in.flight.requests.per.connection`.
-pub const LINGER: Duration = Duration::from_millis(1);
-pub const BATCH_BYTES: u64 = 1_000_000;
+/// The settings of the OpenMessaging Benchmark's Kafka driver: `linger.ms` and
+/// `max.in.flight.requests.per.connection`. Its `batch.size` is about the default of a load.
+const LINGER: &str = "1ms";
 const WINDOW: u32 = 5;
 /// With many producers their batches are smaller, and take at most this much memory together.
-const BATCHES_BYTES: u64 = 256 << 20;
+const BATCHES_BYTES: f64 = 256e6;
 /// That benchmark's keys are seven random bytes in base64.
 const KEY_BYTES: u32 = 10;
-/// An upper bound of the bytes that a batch needs for a record, besides its value.
-const RECORD_OVERHEAD: u64 = 24;
 
-#[derive(Deserialize, Default, PartialEq)]
+#[derive(Deserialize, PartialEq)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 enum KeyDistributor {
-    #[default]
     NoKey,
     KeyRoundRobin,
     RandomNano,
@@ -88,19 +82,19 @@ pub fn is_workload(name: &str) -> bool {
     lower.ends_with(".yaml") || lower.ends_with(".yml") || BUILT_IN.iter().any(|it| it.0 == name)
 }
 
-/// Opens a file by its path, or a built-in workload by its name and scales it to `shards`.
-pub fn open(name: &str, flags: &WorkloadArgs, shards: u32) -> Result<LongRun, String> {
+/// Opens a file by its path, or a built-in workload by its name and scales it to `shards`. The
+/// flags in `given` override its load, unless `own` replaces that.
+pub fn open(
+    name: &str,
+    own: Option<&Load>,
+    given: &[Setting],
+    target: &ServerSpec,
+    shards: u32,
+) -> Result<LongRun, String> {
     let built_in = BUILT_IN.iter().find(|it| it.0 == name);
     let open = || {
-        let mut bytes = built_in.map_or(Vec::new(), |it| it.2.into());
-        if built_in.is_none() {
-            let file = std::fs::File::open(name).map(|file| file.take(FILE_BYTES_MAX + 1));
-            file.and_then(|mut file| file.read_to_end(&mut bytes)).map_err(|it| it.to_string())?;
-        }
-        if bytes.len() as u64 > FILE_BYTES_MAX {
-            return Err("it has more than 1 MiB, so it is not a workload file".to_string());
-        }
-        let text = ringlog_client::internals::files::text(&bytes).map_err(|why| why.to_string())?;
+        let text =
+            built_in.map_or_else(|| user_file::text(Path::new(name)), |it| Ok(it.2.into()))?;
         if text.trim().is_empty() {
             return Err("it is empty; docs/workloads.md lists the keys of a workload".into());
         }
@@ -113,10 +107,24 @@ pub fn open(name: &str, flags: &WorkloadArgs, shards: u32) -> Result<LongRun, St
             file.consumer_per_subscription = file.consumer_per_subscription.max(shards);
         }
         file.check()?;
-        file.into_run(Path::new(name), flags, built_in.is_some())
+        let load = own.map_or_else(|| file.load(given), |own| Ok(own.clone()))?;
+        (file.partitions_per_topic, file.producers_per_topic) =
+            (load.partitions, load.shape.connections);
+        file.check()?;
+        if own.is_some()
+            || given
+                .iter()
+                .any(|it| ["record", "events", "payload-file"].contains(&it.name.as_str()))
+        {
+            (file.payload_file, file.randomized_payload_pool_size) = (None, None);
+        }
+        file.into_run(
+            Path::new(name),
+            ProduceWorkload::new(load, target.clone()),
+            built_in.is_some(),
+        )
     };
-    let printable = |why: String| why.replace(|it: char| it.is_control() && it != '\n', "?");
-    open().map_err(|why| printable(format!("{name}: {why}")))
+    open().map_err(|why| user_file::printable(format!("{name}: {why}")))
 }
 
 impl WorkloadFile {
@@ -160,7 +168,33 @@ impl WorkloadFile {
         }
     }
 
-    fn into_run(self, path: &Path, flags: &WorkloadArgs, is_cold: bool) -> Result<LongRun, String> {
+    fn is_pooled(&self) -> bool {
+        self.use_randomized_payloads == Some(true)
+    }
+
+    fn load(&self, given: &[Setting]) -> Result<Load, String> {
+        let has_keys = self.key_distributor.as_ref().is_some_and(|it| *it != KeyDistributor::NoKey);
+        let random_share =
+            if self.is_pooled() { self.random_bytes_ratio.unwrap_or(0.0) } else { 1.0 };
+        let own = vec![
+            Setting::new("rate", self.producer_rate),
+            Setting::new("record", self.message_size),
+            Setting::new("key", if has_keys { KEY_BYTES } else { 0 }),
+            Setting::new("compressible", (100.0 - random_share * 100.0).round()),
+            Setting::new("linger", LINGER),
+            Setting::new("partitions", self.partitions_per_topic),
+            Setting::new("connections", self.producers_per_topic),
+            Setting::new("window", WINDOW),
+        ];
+        Load::parse(sweep::expand(&sweep::overridden(own, given))?[0].words())
+    }
+
+    fn into_run(
+        self,
+        path: &Path,
+        mut workload: ProduceWorkload,
+        is_cold: bool,
+    ) -> Result<LongRun, String> {
         let unknown = self.unknown.keys().map(|key| format!("the unknown key {key:?} is ignored"));
         let mut changes: Vec<String> = unknown.collect();
         let size = self.message_size.max(STAMP_BYTES as u32);
@@ -168,35 +202,23 @@ impl WorkloadFile {
             (size > self.message_size)
                 .then(|| format!("values have {size} bytes, for their stamps")),
         );
-        let is_pooled = self.use_randomized_payloads == Some(true);
-        let value_file = match self.payload_file.as_ref().filter(|_| !is_pooled) {
+        let value_file = match self.payload_file.as_ref().filter(|_| !self.is_pooled()) {
             Some(name) => find_payload(name, path, self.message_size, &mut changes)?,
             None => None,
         };
-        let producers = u64::from(self.topics * self.producers_per_topic);
-        let wanted = flags.batch_size.unwrap_or(BATCH_BYTES);
-        let bytes = wanted.min(BATCHES_BYTES / producers);
-        let batch = bytes / (u64::from(size) + RECORD_OVERHEAD);
-        changes.extend(
-            (bytes < wanted)
-                .then(|| format!("so many producers get batches of {}", crate::text::size(bytes))),
-        );
-        let keys = self.key_distributor.unwrap_or_default();
-        let key = if keys == KeyDistributor::NoKey { 0 } else { KEY_BYTES };
-        let random_share = if is_pooled { self.random_bytes_ratio.unwrap_or(0.0) } else { 1.0 };
-        let records = RecordSpec {
-            key: SizeRange { low: key, high: key },
-            compressible: (100.0 - random_share * 100.0).round() as u8,
-            codec: flags.codec.clone().unwrap_or("none".into()),
-            ..RecordSpec::plain(size, batch.max(1) as u32)
-        };
+        let (records, producers) =
+            (&mut workload.load.records, self.topics * self.producers_per_topic);
+        let fitting = ((BATCHES_BYTES / f64::from(producers) / records.mean_bytes()) as u32).max(1);
+        if fitting < records.batch {
+            records.batch = fitting;
+            changes.push(format!("so many producers get requests of {fitting} records"));
+        }
         let usual = MixedLoad::default();
         let mixed = MixedLoad {
             topics: self.topics as usize,
             subscriptions: self.subscriptions_per_topic as usize,
             consumers: self.consumer_per_subscription.min(self.partitions_per_topic) as usize,
-            has_random_keys: keys == KeyDistributor::RandomNano,
-            linger: Some(flags.linger.unwrap_or(LINGER)),
+            has_random_keys: self.key_distributor == Some(KeyDistributor::RandomNano),
             values: self.randomized_payload_pool_size.map(|it| it as usize),
             value_file,
             warm_up_s: self.warmup_duration_minutes.unwrap_or(1.0) * 60.0,
@@ -212,11 +234,7 @@ impl WorkloadFile {
                 format!("{} of a topic would have no partition", counted(idle, "consumer"))
             }),
         );
-        let shape = ConnectionArgs { connections: self.producers_per_topic, window: WINDOW };
-        let rate = (self.producer_rate > 0.0).then_some(self.producer_rate);
-        let usual = ProduceWorkload::new(records, flags.target.clone(), rate, shape);
-        let workload =
-            ProduceWorkload { partitions: self.partitions_per_topic, mixed: Some(mixed), ..usual };
+        workload.mixed = Some(mixed);
         let stem = || path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let name = self.name.unwrap_or_else(stem).replace(char::is_control, " ");
         Ok(LongRun {

@@ -1,15 +1,17 @@
 //! A long run's plan: its load, the retention that bounds its space, and both in words.
 
+use ringlog_engine::format::batch::HEADER_LEN;
+
+use super::LongArgs;
 use crate::commands::flags::CommonArgs;
 use crate::commands::sizing::FULL_SPEED_MAX_S;
 use crate::harness::scratch_dir::usable_space;
 use crate::harness::workload::{ConnectionArgs, MixedLoad, ProduceWorkload};
-use crate::load::mixed::stamps::STAMP_BYTES;
-use crate::load::records::SizeRange;
+use crate::load::batches::RECORD_OVERHEAD;
 use crate::machine::placement::default_shards;
 use crate::machine::topology::Topology;
 use crate::server::target::flag_value;
-use crate::text::{counted, duration, rounded, size, thousands};
+use crate::text::{counted, duration, rounded, size};
 
 /// The share of the space that retention keeps. The rest is for the journal, for each partition's
 /// active and preallocated segments, and for what arrives between two retention checks.
@@ -32,7 +34,7 @@ pub struct LongRun {
 }
 
 pub fn shards(common: &CommonArgs) -> u32 {
-    let topology = || Topology::read(&crate::sys::allowed_cpus().unwrap_or_default(), None);
+    let topology = || Topology::read(&crate::sys::allowed_cpus().unwrap_or_default(), &[]);
     common.threads.shards.unwrap_or_else(|| default_shards(&topology()) as u32)
 }
 
@@ -41,60 +43,70 @@ impl LongRun {
         self.workload.mixed.as_ref().expect("a long run has a mixed load")
     }
 
-    /// The bytes that a record takes in the log, with its share of a batch's header.
+    /// Applies `--backlog` and `--pace`.
+    pub fn set_backlog(&mut self, flags: &LongArgs) -> Result<(), String> {
+        let load = self.workload.mixed.as_mut().expect("a long run has a mixed load");
+        (load.backlog, load.pace) = (flags.backlog.unwrap_or(load.backlog), flags.pace);
+        match (load.backlog, load.subscriptions, self.workload.load.rate) {
+            (0, ..) if load.pace.is_some() => Err("--pace limits a replay: add --backlog".into()),
+            (1.., 0, _) => Err("a backlog needs a subscription: add one, or --backlog 0".into()),
+            (1.., _, None) => Err("a backlog needs a fixed rate: add --rate".into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The most bytes that a record takes in the log, with its share of a batch's header.
     fn record_bytes(&self) -> f64 {
-        let ProduceWorkload { records, rate, shape, .. } = &self.workload;
-        let producers = f64::from(shape.connections) * self.load().topics as f64;
-        let lingered =
-            self.load().linger.zip(*rate).map(|(it, rate)| it.as_secs_f64() * rate / producers);
-        let batch = if records.key_sizes().high > 0 { 1.0 } else { lingered.unwrap_or(f64::MAX) };
-        records.sizes().mean().max(STAMP_BYTES as f64)
-            + records.key_sizes().mean()
-            + 12.0
-            + 61.0 / batch.clamp(1.0, records.batch.into())
+        let load = &self.workload.load;
+        let batch = load.at(load.rate.map(|rate| rate / self.load().topics as f64)).batch_records();
+        load.records.mean_bytes() + RECORD_OVERHEAD as f64 + HEADER_LEN as f64 / batch
     }
 
     /// The bytes that a run at a fixed rate writes, apart from the time of a drain.
     pub fn planned_bytes(&self) -> Option<u64> {
         let bytes =
-            self.workload.rate? * self.record_bytes() * (self.load().warm_up_s + self.seconds);
+            self.workload.load.rate? * self.record_bytes() * (self.load().warm_up_s + self.seconds);
         Some(((bytes + self.backlog_per_log() as f64) * f64::from(self.rounds)) as u64)
     }
 
     fn backlog_per_log(&self) -> u64 {
-        let records = self.load().backlog as f64
-            / self.workload.records.sizes().mean().max(STAMP_BYTES as f64);
+        let records = self.load().backlog as f64 / self.workload.load.records.value_bytes();
         (records * self.record_bytes()) as u64 / self.load().subscriptions.max(1) as u64
     }
 
     /// Sets the topics' retention so that they and the journals fit into `asked` bytes. Otherwise
-    /// the topics alone get `usual` bytes, within the free space. A run that fits anyway keeps the
-    /// server's settings.
+    /// the topics alone get `usual` bytes, within their part of the free space for so many `runs`.
+    /// A run that fits anyway keeps the server's settings.
     pub fn bound_space(
         &mut self,
         asked: Option<u64>,
         usual: u64,
         common: &CommonArgs,
+        runs: usize,
     ) -> Result<(), String> {
-        let partitions = self.load().topics as u64 * u64::from(self.workload.partitions);
-        let records = &self.workload.records;
-        let batch = u64::from(records.batch)
-            * u64::from(records.sizes().high + records.key_sizes().high + 12);
+        let partitions = self.load().topics as u64 * u64::from(self.workload.load.partitions);
+        let records = &self.workload.load.records;
+        let batch =
+            u64::from(records.batch) * (records.mean_bytes() as u64 + RECORD_OVERHEAD as u64);
+        // Records of varying size can make a batch larger than their mean.
+        let batch = batch
+            + u64::from(records.sizes().high - records.sizes().low)
+                * u64::from(records.batch.isqrt());
         let (segment_min, is_large) =
             (SEGMENT_BYTES.0.max(batch + 1024), batch + 1024 > SEGMENT_BYTES.0);
         let is_managed = self.workload.target.is_managed();
         let journals = u64::from(shards(common)) * common.dir.len().max(1) as u64;
         let journals =
             if is_managed && partitions > 1 { JOURNAL_BYTES * journals.min(partitions) } else { 0 };
-        let ConnectionArgs { connections, window } = self.workload.shape;
+        let ConnectionArgs { connections, window } = self.workload.load.shape;
         let in_flight = batch * u64::from(connections * window) * self.load().topics as u64;
         // Retention must keep what is unread, and a quarter more because partitions fill unevenly.
         let unread =
-            if self.workload.rate.is_some() { self.backlog_per_log() } else { 2 * in_flight };
+            if self.workload.load.rate.is_some() { self.backlog_per_log() } else { 2 * in_flight };
         let least = (partitions * segment_min * 3)
             .max((unread as f64 * 1.25 / RETAINED_SHARE) as u64)
             .saturating_add(journals);
-        let free = if is_managed { usable_space(&common.dir) } else { u64::MAX };
+        let free = if is_managed { usable_space(&common.dir) / runs as u64 } else { u64::MAX };
         let ample = least.saturating_add(4 * partitions * segment_min);
         let space = asked.unwrap_or(usual.saturating_add(journals).max(ample).min(free));
         if space > free {
@@ -144,13 +156,9 @@ impl LongRun {
         Ok(())
     }
 
-    /// The load in words, and how it differs from its file.
+    /// The topics, the consumers and the times in words, and how the run differs from its file.
     pub fn describe(&self) -> String {
-        let (load, ProduceWorkload { partitions, shape, records, rate, .. }) =
-            (self.load(), &self.workload);
-        let rate = rate
-            .map_or("the highest rate".into(), |it| format!("{} records/s", thousands(it as i64)));
-        let (SizeRange { low, high }, stamp) = (records.sizes(), STAMP_BYTES as u32);
+        let load = self.load();
         let backlog = Some(load.backlog).filter(|bytes| *bytes > 0);
         let changes = Some(self.changes.join("; ")).filter(|text| !text.is_empty());
         let segment = self.workload.target.setting("segment.bytes").and_then(|it| it.parse().ok());
@@ -158,17 +166,14 @@ impl LongRun {
             format!(" Segments have {} in place of 1 GiB, so they roll more often.", size(bytes))
         });
         format!(
-            "'{}': {} of {}, with {} and {} of {} each. Values of {} bytes at {rate}, for {}{}.\
-             {}{}",
+            "'{}': {} with {} of {}, for {}{}{}.{}{}",
             self.name,
             counted(load.topics, "topic"),
-            counted(*partitions as usize, "partition"),
-            counted(shape.connections as usize, "producer"),
             counted(load.subscriptions, "subscription"),
             counted(load.consumers, "consumer"),
-            String::from(SizeRange { low: low.max(stamp), high: high.max(stamp) }),
             duration(self.seconds),
             backlog.map_or(String::new(), |bytes| format!(" after a backlog of {}", size(bytes))),
+            load.pace.map_or(String::new(), |it| format!(" at {} MB/s", rounded(it as f64 / 1e6))),
             segment.unwrap_or_default(),
             changes.map_or(String::new(), |text| format!(" Changed: {text}.")),
         )
@@ -193,7 +198,7 @@ impl LongRun {
                     _ if bytes > limit / 3 => " That may not be enough: raise it.",
                     _ => "",
                 };
-                format!("It will write {} of records. {stops}.{advice}", size(bytes))
+                format!("It will send {} of records. {stops}.{advice}", size(bytes))
             }
             None if asked.is_some() || !target.is_managed() => {
                 let rate = rounded(limit as f64 / self.seconds / f64::from(self.rounds) / 1e6);

@@ -19,10 +19,10 @@ pub fn build(run: &LongRun, timeline: &Timeline) -> Value {
     let mut result = json!({
         "workload": run.name,
         "driver": if workload.target.kafka.is_some() { "Kafka" } else { "ringlog" },
-        "messageSize": workload.records.sizes().mean() as u64,
+        "messageSize": workload.load.records.value_bytes() as u64,
         "topics": load.topics,
-        "partitions": workload.partitions,
-        "producersPerTopic": workload.shape.connections,
+        "partitions": workload.load.partitions,
+        "producersPerTopic": workload.load.shape.connections,
         "consumersPerTopic": load.consumers,
         "publishRate": series(&|it| json!(it.acked.records as f64 / it.seconds)),
         // A refused record ends the run, so no window has one.

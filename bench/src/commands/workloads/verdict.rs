@@ -36,7 +36,7 @@ pub fn sentences(
     if let Some(limit_ms) = p99_max_ms.filter(|_| is_kept) {
         first = with_p99(&first, limit_ms, row, timeline);
     }
-    let limited = slow.or(run.workload.rate.is_none().then_some(0..all.len()));
+    let limited = slow.or(run.workload.load.rate.is_none().then_some(0..all.len()));
     let rest = [
         steady.map(|steady| steady.sentence()),
         limited.filter(|it| !it.is_empty()).map(|it| limit(all, it, timeline.drives_alone)),
@@ -63,7 +63,7 @@ pub fn sentences(
 fn slowdown<'a>(run: &LongRun, timeline: &'a Timeline) -> (&'a [Period], Option<Range<usize>>) {
     let warm_up = timeline.intervals.partition_point(|it| it.phase == RunPhase::WarmUp);
     let all = &timeline.intervals[warm_up..];
-    let slow = match run.workload.rate {
+    let slow = match run.workload.load.rate {
         Some(rate) => fell_behind(all, rate, run.load().subscriptions),
         None => slowed_down(all, |it| it.acked.bytes),
     };
@@ -102,7 +102,8 @@ fn headline(
     let lasted = duration(all.iter().map(|it| it.seconds).sum());
     let rate = |periods: &[Period]| {
         let records = mean(periods, |it| it.acked.records as f64 / it.seconds);
-        format!("{} records/s ({} MB/s)", precise(records), precise(mb_per_s(periods)))
+        let bytes = precise(records * run.workload.load.records.mean_bytes() / 1e6);
+        format!("{} records/s ({bytes} MB/s)", precise(records))
     };
     if let Some(why) = &timeline.failure {
         return Sentence::new(format!("Failed after {lasted}"), format!("{why}."));
@@ -130,7 +131,7 @@ fn headline(
     let is_reading =
         mean(during, |it| it.backlog as f64 - (it.behind * run.load().subscriptions as u64) as f64)
             > 0.0;
-    let what = match run.workload.rate {
+    let what = match run.workload.load.rate {
         None => format!(
             "appends fell from {} to {} MB/s",
             precise(mb_per_s(before)),
@@ -158,7 +159,10 @@ fn headline(
 
 /// Holds the p99 of a run that kept its rate against the limit.
 fn with_p99(kept: &Sentence, limit_ms: f64, row: &TrialRow, timeline: &Timeline) -> Sentence {
-    let p99_ms = row.histogram.as_ref().map_or(0.0, |all| all.percentile_ms(0.99));
+    // A replay is judged by itself, because the calm time around it would hide its p99.
+    let replay = timeline.phases.iter().find(|it| it.phase == RunPhase::BacklogDrains);
+    let whole_ms = row.histogram.as_ref().map_or(0.0, |all| all.percentile_ms(0.99));
+    let p99_ms = replay.map_or(whole_ms, |it| it.publish.measured(0.99).max(whole_ms));
     let (p99, rate) = (rounded_apart(p99_ms, limit_ms).0, kept.text.trim_end_matches('.'));
     let windows = &timeline.windows;
     let over = windows.iter().filter(|it| it.publish.measured(0.99) > limit_ms).count();
@@ -183,7 +187,7 @@ fn drift(run: &LongRun, all: &[Period]) -> Option<Sentence> {
         let acked = part.iter().filter(|it| it.publish.n > 0);
         median(&mut acked.map(|it| it.publish.measured(0.99)).collect::<Vec<_>>())
     };
-    let (what, [first, last], unit) = match run.workload.rate {
+    let (what, [first, last], unit) = match run.workload.load.rate {
         None => ("appends had", parts.map(|part| precise(mb_per_s(part))), "MB/s"),
         Some(_) => {
             ("the intervals' median p99 was", [p99(parts[0])?, p99(parts[1])?].map(rounded), "ms")

@@ -3,8 +3,7 @@
 use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-use super::{ConnectionArgs, one};
-use crate::load::records::RecordSpec;
+use super::Load;
 use crate::metrics::row::DataPath;
 use crate::units::parse_log;
 
@@ -13,16 +12,10 @@ use crate::units::parse_log;
 pub struct CeilingWorkload {
     #[arg(long, value_enum)]
     pub of: CeilingLoop,
+    // Only `dsync` follows a rate: it then commits the records that are due.
     #[command(flatten)]
     #[serde(flatten)]
-    pub records: RecordSpec,
-    #[command(flatten)]
-    #[serde(flatten)]
-    pub shape: ConnectionArgs,
-    /// Files that a serving loop appends to, round-robin
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    #[serde(default = "one")]
-    pub partitions: u32,
+    pub load: Load,
     /// Size of the file that a reading loop reads, or of the log that is compacted
     #[arg(long, default_value = "256MiB", value_parser = parse_log, value_name = "BYTES")]
     #[serde(default = "quarter_gib")]
@@ -35,7 +28,7 @@ pub struct CeilingWorkload {
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=256))]
     #[serde(default = "four")]
     pub depth: u32,
-    /// Jobs of `dsync` and `read`, or pairs of server and client threads that send a cached file
+    /// Jobs of a loop with `O_DIRECT`, or pairs of server and client threads that send a file
     #[arg(long, default_value_t = 1, conflicts_with = "cold")]
     #[serde(default = "one")]
     pub threads: u32,
@@ -47,11 +40,10 @@ pub struct CeilingWorkload {
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=1000))]
     #[serde(default)]
     pub slower: u32,
-    // No flag: `flush` sets it for `dsync`, which then commits the records that are due at this
-    // rate.
-    #[arg(skip)]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<f64>,
+}
+
+fn one() -> u32 {
+    1
 }
 
 fn four() -> u32 {
@@ -63,32 +55,19 @@ fn quarter_gib() -> u64 {
 }
 
 impl CeilingWorkload {
-    /// A loop for these records and connections, with defaults for everything else.
-    pub fn plain(of: CeilingLoop, records: RecordSpec, shape: ConnectionArgs) -> Self {
-        let (partitions, log, cold, slower) = (one(), quarter_gib(), false, 0);
+    /// A loop for this load, with defaults for everything else.
+    pub fn plain(of: CeilingLoop, load: Load) -> Self {
         let (depth, threads, only_dir) = (four(), one(), None);
-        Self {
-            of,
-            records,
-            shape,
-            partitions,
-            log,
-            cold,
-            depth,
-            threads,
-            only_dir,
-            slower,
-            rate: None,
-        }
+        Self { of, load, log: quarter_gib(), cold: false, depth, threads, only_dir, slower: 0 }
     }
 
     /// True for a loop that writes to all drives, with enough in flight to show their bandwidth.
     pub fn shows_write_bandwidth(&self) -> bool {
-        let requests =
-            f64::from(self.records.batch) * f64::from(self.shape.connections * self.shape.window);
-        let is_deep = requests * self.records.sizes().mean() >= f64::from(8 << 20);
-        let is_plain = self.only_dir.is_none() && self.rate.is_none();
-        self.of == CeilingLoop::Dsync && is_deep && is_plain
+        let Load { records, shape, rate, .. } = &self.load;
+        let in_flight = f64::from(records.batch) * f64::from(shape.connections * shape.window);
+        let is_deep = in_flight * records.mean_bytes() >= f64::from(8 << 20);
+        let is_plain = self.only_dir.is_none() && rate.is_none();
+        self.of == CeilingLoop::AppendDsync && is_deep && is_plain
     }
 }
 
@@ -105,8 +84,10 @@ pub enum CeilingLoop {
     Fdatasync,
     /// A write and its fdatasync, on a file that was written before.
     Prewritten,
-    /// Writes with `O_DIRECT` and `RWF_DSYNC`, as many in flight as the connections' windows.
+    /// Overwrites with `O_DIRECT` and `RWF_DSYNC`, as many in flight as the connections' windows.
     Dsync,
+    /// The same into new blocks, as a log needs them.
+    AppendDsync,
     /// One-way TCP over loopback.
     Loopback,
     /// Receive, check, write, ack.
@@ -140,7 +121,9 @@ impl CeilingLoop {
     pub fn work(self) -> DataPath {
         match self {
             Self::Loopback => DataPath::Socket,
-            Self::Append | Self::AppendDirect | Self::Fdatasync => DataPath::File,
+            Self::Append | Self::AppendDirect | Self::AppendDsync | Self::Fdatasync => {
+                DataPath::File
+            }
             Self::Prewritten | Self::Dsync | Self::Read | Self::Compact => DataPath::File,
             _ => DataPath::Served,
         }

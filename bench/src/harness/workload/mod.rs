@@ -1,8 +1,7 @@
 //! The workloads. They have the same flags on the command line and in an experiment file.
 
 mod ceiling;
-
-use std::path::PathBuf;
+mod load;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde::{Deserialize, Serialize};
@@ -11,18 +10,22 @@ pub use crate::drivers::remote::{LiveCondition, RemoteLoad};
 pub use crate::drivers::sustained::MixedLoad;
 use crate::load::bucket::BucketSpec;
 use crate::load::library::ProducerKind;
-use crate::load::records::RecordSpec;
 use crate::load::transactions::TransactionLoad;
+use crate::metrics::row::DataPath;
 use crate::server::target::ServerSpec;
 use crate::text::counted;
-use crate::units::{parse_bytes, parse_log, parse_rate};
+use crate::units::{parse_bytes, parse_log, parse_pace, parse_rate};
 pub use ceiling::{CeilingLoop, CeilingWorkload};
+pub use load::{ConnectionArgs, Load, with_default_rate};
 
 /// The most partitions and connections with `--smoke`.
 const TINY_CROWD: u32 = 20;
 const TINY_LOG: u64 = 8 << 20;
 /// A reader with a lag reads one of this many equal parts of its log.
 pub const LAGS: u64 = 10;
+
+const READERS_HELP: &str =
+    "Readers, each with one request of 1 MiB in flight; at least one for each partition";
 
 /// A named workload: one row of an experiment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -32,13 +35,40 @@ pub struct Case {
     /// The name of its baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub against: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sweep: Option<SweepPoint>,
     #[serde(flatten)]
     pub workload: Workload,
 }
 
+/// The place of a case in a sweep.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SweepPoint {
+    /// The name of the row that has the lists.
+    pub row: String,
+    pub parameters: Vec<Parameter>,
+}
+
+/// An item of a list, as the user wrote it, and the name of its flag.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Parameter {
+    pub name: String,
+    pub value: String,
+}
+
+impl Parameter {
+    pub fn new(name: &str, value: &str) -> Self {
+        Self { name: name.into(), value: value.into() }
+    }
+}
+
 impl Case {
     pub fn new(name: impl Into<String>, workload: Workload) -> Self {
-        Self { name: name.into(), against: None, workload }
+        Self { name: name.into(), against: None, sweep: None, workload }
+    }
+
+    pub fn parameters(&self) -> &[Parameter] {
+        self.sweep.as_ref().map_or(&[], |it| &it.parameters)
     }
 
     /// Parses words of the program's own. `flags` is one more word, which may have spaces.
@@ -75,9 +105,8 @@ pub enum Workload {
 /// A load on a log whose sealed segments are only in an object store.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RemoteWorkload {
-    /// The live records.
     #[serde(flatten)]
-    pub records: RecordSpec,
+    pub live: Load,
     #[serde(flatten)]
     pub target: ServerSpec,
     pub bucket: BucketSpec,
@@ -90,23 +119,10 @@ pub struct RemoteWorkload {
 pub struct ProduceWorkload {
     #[command(flatten)]
     #[serde(flatten)]
-    pub records: RecordSpec,
+    pub load: Load,
     #[command(flatten)]
     #[serde(flatten)]
     pub target: ServerSpec,
-    /// Records to send per second, whether the server keeps up or not (open loop); without this
-    /// flag, as many as the server takes (closed loop, whose latencies have coordinated omission)
-    #[arg(long, value_parser = parse_rate)]
-    pub rate: Option<f64>,
-    /// Send records at random times, not evenly spaced
-    #[arg(long)]
-    pub poisson: bool,
-    #[command(flatten)]
-    #[serde(flatten)]
-    pub shape: ConnectionArgs,
-    /// Number of partitions of the topic
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    pub partitions: u32,
     /// The client that sends the records
     #[arg(long, value_enum, default_value_t, conflicts_with_all = ["rate", "kafka", "tokio_uring"])]
     #[serde(default, skip_serializing_if = "ProducerKind::is_default")]
@@ -126,66 +142,37 @@ pub struct ProduceWorkload {
 }
 
 impl ProduceWorkload {
-    /// Evenly spaced, prebuilt frames to one partition.
-    pub fn new(
-        records: RecordSpec,
-        target: ServerSpec,
-        rate: Option<f64>,
-        shape: ConnectionArgs,
-    ) -> Self {
+    pub fn new(load: Load, target: ServerSpec) -> Self {
         let (by, logins, transactions) = (ProducerKind::Frames, None, None);
-        Self {
-            records,
-            target,
-            rate,
-            poisson: false,
-            shape,
-            partitions: 1,
-            by,
-            logins,
-            transactions,
-            mixed: None,
-        }
+        Self { load, target, by, logins, transactions, mixed: None }
     }
-}
-
-#[derive(Args, Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ConnectionArgs {
-    /// Number of connections
-    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub connections: u32,
-    /// Requests in flight on each connection of a closed loop
-    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub window: u32,
 }
 
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[command(mut_arg("connections", |flag| flag.default_value("2").help(READERS_HELP)))]
 pub struct FetchWorkload {
+    // The log has the batches of this load, and `connections` counts the readers.
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub load: Load,
     #[command(flatten)]
     #[serde(flatten)]
     pub target: ServerSpec,
-    /// Size of the log: records of 1 KiB in batches of 64 KiB
+    /// Size of the log; it has the load's batches, or without --batch and --linger those of 64 KiB
     #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
     pub log: u64,
     /// Read the log once, from the disk; the run checks that nothing of it is cached
     #[arg(long)]
     pub cold: bool,
-    /// Readers, each with one request of 1 MiB in flight
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub connections: u32,
-    /// Number of partitions that the log is spread over; each has at least one reader
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
-    #[serde(default = "one")]
-    pub partitions: u32,
     // A trial lasts for its time: it leaves the rest of a cold log, and repeats a hot one.
     #[arg(long, hide = true)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
-    // The question 'shapes' sets it. The flag serves to find the size from which sendfile pays.
-    #[arg(long, hide = true, value_parser = BatchFetches::parse)]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replies: Option<BatchFetches>,
+    // Each fetch asks for one batch, and `--window` of them are in flight on each connection.
+    #[arg(long, hide = true)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_batch: bool,
     // No flag: only `hotcold --remote` sets it, to measure the time to the first record.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -196,36 +183,16 @@ pub struct FetchWorkload {
     pub as_group: bool,
 }
 
-/// Fetches of one batch each, in place of those of 1 MiB.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct BatchFetches {
-    /// The records of each batch in the log.
-    pub batch: RecordSpec,
-    pub window: u32,
-}
-
-impl BatchFetches {
-    fn parse(text: &str) -> Result<Self, String> {
-        let number = |text: &str| text.parse().ok().filter(|it| (1..=1000).contains(it));
-        let (records, window) = (text.split_once('x'))
-            .and_then(|(records, window)| number(records).zip(number(window)))
-            .ok_or("give the KiB of a reply and the fetches in flight, up to 1000 each: 16x4")?;
-        Ok(Self { batch: RecordSpec::plain(1024, records), window })
-    }
-}
-
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[command(mut_arg("rate", with_default_rate))]
 pub struct EndToEndWorkload {
     #[command(flatten)]
     #[serde(flatten)]
-    pub records: RecordSpec,
+    pub load: Load,
     #[command(flatten)]
     #[serde(flatten)]
     pub target: ServerSpec,
-    /// Records to send per second
-    #[arg(long, default_value_t = 8000.0, value_parser = parse_rate)]
-    pub rate: f64,
     /// Background load that runs next to the live consumer
     #[arg(long, value_enum, default_value_t = BackgroundLoad::Nothing)]
     pub beside: BackgroundLoad,
@@ -234,8 +201,8 @@ pub struct EndToEndWorkload {
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crowd: Option<u32>,
-    /// Rate limit of the background load, in bytes per second [default: none]
-    #[arg(long, value_parser = parse_bytes, value_name = "BYTES", requires = "beside")]
+    /// Rate limit of the background load, such as 50MB/s [default: none]
+    #[arg(long, value_parser = parse_pace, value_name = "RATE", requires = "beside")]
     pub pace: Option<u64>,
     /// Size of the old log, for another reader or a consumer that begins behind
     #[arg(long, default_value = "1GiB", value_parser = parse_log, value_name = "BYTES")]
@@ -256,13 +223,9 @@ pub struct EndToEndWorkload {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<u64>,
     // The live records go to one partition, on the shard or broker of the background load.
-    #[arg(long, hide = true, conflicts_with_all = ["partitions", "behind"])]
+    #[arg(long, hide = true, conflicts_with = "behind")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub same_shard: bool,
-    /// Number of partitions of the live topic and of the old log [default: 1]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub partitions: Option<u32>,
     /// Number of consumers that share the partitions of each [default: 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -314,14 +277,13 @@ impl BackgroundLoad {
 pub struct RestartWorkload {
     #[command(flatten)]
     #[serde(flatten)]
+    pub load: Load,
+    #[command(flatten)]
+    #[serde(flatten)]
     pub target: ServerSpec,
-    /// Size of the log when the server is killed: records of 1 KiB in batches of 64 KiB
+    /// Size of the log when the server is killed; it has the batches that `fetch` reads
     #[arg(long, default_value = "256MiB", value_parser = parse_bytes, value_name = "BYTES")]
     pub log: u64,
-}
-
-fn one() -> u32 {
-    1
 }
 
 #[derive(Parser)]
@@ -331,46 +293,18 @@ struct WorkloadParser {
     workload: Workload,
 }
 
+/// The first line of an error, which names the mistake. The usage and the tips below it would be
+/// those of another command.
+fn mistake(error: &clap::Error) -> String {
+    error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_string()
+}
+
 impl Workload {
     /// Reads a workload such as `produce --rate 1000`. If a flag comes twice, the last one counts.
     pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Self, String> {
-        WorkloadParser::try_parse_from(words).map(|words| words.workload).map_err(|error| {
-            // Only the first line is kept, which names the mistake. The usage and the tips below it
-            // would be those of another command.
-            let text = error.to_string();
-            text.lines().next().unwrap_or_default().trim_start_matches("error: ").to_string()
-        })
-    }
-
-    /// This workload with the flags in `more` overriding its own. Only `produce` supports that.
-    pub fn with(&self, more: &str) -> Result<Self, String> {
-        let Self::Produce(produce) = self else {
-            return Err("only appends have other loads".into());
-        };
-        let ProduceWorkload { records, target, rate, poisson, shape, partitions, by, .. } = produce;
-        let file = records.payload_file.as_ref();
-        let own = [
-            Some("produce".to_string()),
-            Some(format!("--record={}", String::from(records.record))),
-            Some(format!("--key={}", String::from(records.key))),
-            Some(format!("--batch={}", records.batch)),
-            file.map(|file| format!("--payload-file={}", PathBuf::from(file.clone()).display())),
-            records.events.then(|| "--events".to_string()),
-            Some(format!("--compressible={}", records.compressible)),
-            Some(format!("--codec={}", records.codec)),
-            Some(format!("--flags={}", target.flags)),
-            (!target.topic_config.is_empty())
-                .then(|| format!("--topic-config={}", target.topic_config.join(","))),
-            rate.map(|rate| format!("--rate={rate}")),
-            poisson.then(|| "--poisson".to_string()),
-            Some(format!("--connections={}", shape.connections)),
-            Some(format!("--window={}", shape.window)),
-            Some(format!("--partitions={partitions}")),
-            by.to_possible_value()
-                .filter(|_| !by.is_default())
-                .map(|by| format!("--by={}", by.get_name())),
-        ];
-        Self::parse(own.into_iter().flatten().chain(more.split_whitespace().map(String::from)))
+        WorkloadParser::try_parse_from(words)
+            .map(|words| words.workload)
+            .map_err(|error| mistake(&error))
     }
 
     /// Shrinks the load for `--smoke`.
@@ -378,10 +312,10 @@ impl Workload {
         self.log_bytes_mut().into_iter().for_each(|log| *log = TINY_LOG.min(*log));
         match self {
             Self::Endtoend(live) => live.crowd = Some(TINY_CROWD),
-            Self::Produce(ProduceWorkload { partitions, shape, .. })
-            | Self::Ceiling(CeilingWorkload { partitions, shape, .. }) => {
-                *partitions = TINY_CROWD.min(*partitions);
-                shape.connections = TINY_CROWD.min(shape.connections);
+            Self::Produce(ProduceWorkload { load, .. })
+            | Self::Ceiling(CeilingWorkload { load, .. }) => {
+                load.partitions = TINY_CROWD.min(load.partitions);
+                load.shape.connections = TINY_CROWD.min(load.shape.connections);
             }
             _ => {}
         }
@@ -390,9 +324,8 @@ impl Workload {
     /// Records that are due each second, if the workload has a fixed rate.
     pub fn rate(&self) -> Option<f64> {
         match self {
-            Self::Produce(produce) => produce.rate,
-            Self::Endtoend(endtoend) => Some(endtoend.rate),
-            Self::Ceiling(ceiling) => ceiling.rate,
+            Self::Produce(_) | Self::Endtoend(_) => self.load().rate,
+            Self::Ceiling(it) if it.of == CeilingLoop::Dsync => it.load.rate,
             Self::Remote(RemoteWorkload { load: RemoteLoad::Live(rate, _), .. }) => Some(*rate),
             _ => None,
         }
@@ -410,10 +343,10 @@ impl Workload {
     /// True for a short burst that writes as much as it can.
     pub fn is_closed_append(&self) -> bool {
         match self {
-            Self::Produce(produce) => produce.rate.is_none() && produce.mixed.is_none(),
+            Self::Produce(produce) => produce.load.rate.is_none() && produce.mixed.is_none(),
             Self::Ceiling(ceiling) => {
                 !ceiling.of.reads()
-                    && ceiling.rate.is_none()
+                    && self.rate().is_none()
                     && !matches!(ceiling.of, CeilingLoop::Loopback | CeilingLoop::Compact)
             }
             _ => false,
@@ -451,25 +384,31 @@ impl Workload {
         }
     }
 
-    /// The records that the workload appends, if its flags describe them.
-    pub fn records_mut(&mut self) -> Option<&mut RecordSpec> {
+    pub fn load(&self) -> &Load {
         match self {
-            Self::Produce(ProduceWorkload { records, .. })
-            | Self::Endtoend(EndToEndWorkload { records, .. })
-            | Self::Ceiling(CeilingWorkload { records, .. }) => Some(records),
-            Self::Fetch(_) | Self::Restart(_) | Self::Remote(_) => None,
+            Self::Produce(ProduceWorkload { load, .. })
+            | Self::Fetch(FetchWorkload { load, .. })
+            | Self::Endtoend(EndToEndWorkload { load, .. })
+            | Self::Restart(RestartWorkload { load, .. })
+            | Self::Remote(RemoteWorkload { live: load, .. })
+            | Self::Ceiling(CeilingWorkload { load, .. }) => load,
+        }
+    }
+
+    /// True if a row counts the records of the load as producers have sent them.
+    pub fn counts_own_records(&self) -> bool {
+        match self {
+            Self::Produce(_) => true,
+            Self::Endtoend(it) => it.behind.is_none(),
+            Self::Ceiling(it) => it.of.work() == DataPath::Served && !it.of.reads(),
+            _ => false,
         }
     }
 
     pub fn partitions(&self) -> usize {
         match self {
-            Self::Produce(it) => it.partitions as usize * self.mixed().map_or(1, |it| it.topics),
-            Self::Fetch(FetchWorkload { partitions, .. })
-            | Self::Endtoend(EndToEndWorkload { partitions: Some(partitions), .. }) => {
-                *partitions as usize
-            }
             Self::Ceiling(it) => it.threads as usize,
-            _ => 1,
+            _ => self.load().partitions as usize * self.mixed().map_or(1, |it| it.topics),
         }
     }
 
@@ -487,66 +426,48 @@ impl Workload {
         }
     }
 
-    /// Describes the load without its rate. Cases with the same description are comparable.
-    pub fn load(&self) -> String {
-        let records = |records: &RecordSpec| {
-            let size = String::from(records.sizes());
-            format!("{} x {size} bytes, {}", records.batch, records.payload())
+    /// Describes the work without its rate.
+    pub fn describe(&self) -> String {
+        let (load, cache) = (self.load(), |is_cold| if is_cold { "cold" } else { "hot" });
+        let (appends, readers) = (load.describe_without_rate(), load.shape.connections);
+        let log = |bytes: u64| {
+            let (batch, partitions) =
+                (load.log_batch(), counted(load.partitions as usize, "partition"));
+            format!(
+                "{} MiB of {}, {} a batch, {partitions}",
+                bytes >> 20,
+                batch.describe(),
+                batch.batch
+            )
         };
-        let in_flight = |shape: &ConnectionArgs| many(shape.connections, "connection");
+        let reads = |is_cold, bytes, readers: u32| {
+            format!("{}, {}, {}", cache(is_cold), log(bytes), counted(readers as usize, "reader"))
+        };
         match self {
             Self::Produce(it) => {
-                let (records, shape) = (records(&it.records), in_flight(&it.shape));
-                let logins = it.logins.map_or(String::new(), |rate| format!(", {rate} logins/s"));
-                format!("{records}, {shape}, {}{logins}", many(it.partitions, "partition"))
+                appends + &it.logins.map_or(String::new(), |rate| format!(", {rate} logins/s"))
             }
-            Self::Fetch(it) if it.seeks => {
-                format!("{}, {} MiB, seeks", if it.cold { "cold" } else { "hot" }, it.log >> 20)
-            }
+            Self::Fetch(it) if it.seeks => format!("{}, {}, seeks", cache(it.cold), log(it.log)),
+            Self::Fetch(it) if it.as_group || it.by_batch => reads(it.cold, it.log, readers),
+            Self::Fetch(it) => reads(it.cold, it.log, readers.max(load.partitions)),
             Self::Remote(it) => format!("{}, {} MiB", it.load.words(), it.log >> 20),
-            Self::Fetch(it) => {
-                let cache = if it.cold { "cold" } else { "hot" };
-                let replies = it.replies.as_ref().map_or(String::new(), |replies| {
-                    format!(", {}, {} in flight", records(&replies.batch), replies.window)
-                });
-                let least = if it.as_group { 1 } else { it.partitions };
-                let connections = many(it.connections.max(least), "connection");
-                format!("{cache}, {} MiB, {connections}{replies}", it.log >> 20)
+            Self::Endtoend(EndToEndWorkload { behind: Some(behind), cold, .. }) => {
+                format!("{appends}, {} MiB behind, {}", behind >> 20, cache(*cold))
             }
-            Self::Endtoend(it) => match it.behind {
-                Some(behind) => {
-                    let cache = if it.cold { "cold" } else { "hot" };
-                    format!("{} MiB behind, {cache}", behind >> 20)
-                }
-                None => {
-                    let pace = it.pace.map(|pace| format!(", {} MiB a second", pace >> 20));
-                    let beside = if it.lag.is_some() {
-                        "a lagging reader beside"
-                    } else {
-                        it.beside.words()
-                    };
-                    format!("{}, {beside}{}", records(&it.records), pace.unwrap_or_default())
-                }
-            },
-            Self::Restart(it) => format!("killed at {} MiB", it.log >> 20),
+            Self::Endtoend(it) => {
+                let pace = it.pace.map(|pace| format!(", {} MiB a second", pace >> 20));
+                let beside =
+                    if it.lag.is_some() { "a lagging reader beside" } else { it.beside.words() };
+                format!("{appends}, {beside}{}", pace.unwrap_or_default())
+            }
+            Self::Restart(it) => format!("killed at {}", log(it.log)),
             Self::Ceiling(it) if it.of.reads() => {
-                let cache = if it.cold || it.of == CeilingLoop::Read { "cold" } else { "hot" };
-                format!(
-                    "{cache}, {} MiB, {}",
-                    it.log >> 20,
-                    many(it.shape.connections, "connection")
-                )
+                reads(it.cold || it.of == CeilingLoop::Read, it.log, readers)
             }
-            Self::Ceiling(it) if it.of == CeilingLoop::Compact => {
-                format!("{}, {} MiB", records(&it.records), it.log >> 20)
-            }
-            Self::Ceiling(it) => format!("{}, {}", records(&it.records), in_flight(&it.shape)),
+            Self::Ceiling(it) if it.of == CeilingLoop::Compact => log(it.log),
+            Self::Ceiling(_) => appends,
         }
     }
-}
-
-fn many(count: u32, noun: &str) -> String {
-    counted(count as usize, noun)
 }
 
 #[cfg(test)]
@@ -573,7 +494,7 @@ mod tests {
         }
         let again = workload("produce --rate 1 --rate 2").unwrap();
         assert_eq!(again.rate(), Some(2.0));
-        assert!(workload("fetch --rate 5").unwrap_err().contains("--rate"));
+        assert!(workload("fetch --pace 5").unwrap_err().contains("--pace"));
         assert!(workload("produce --server a:1 --kafka b:2").is_err());
     }
 

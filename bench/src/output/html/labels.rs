@@ -94,7 +94,8 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
             is_only && !text.is_empty() && width(text, font) <= max_width
         });
         let text = part.map(|(text, _)| text).or_else(|| own_word(name, names));
-        let mut label = cut(text.unwrap_or(name), font, max_width);
+        let mut label =
+            cut(&text.map_or_else(|| differing_words(name, names), String::from), font, max_width);
         let mut number = 2;
         while short.contains(&label) {
             let end = format!(" {number}");
@@ -106,9 +107,19 @@ pub fn short_names(names: &[&str], font: f64, max_width: f64) -> Vec<String> {
     short
 }
 
+fn words(name: &str) -> impl Iterator<Item = &str> {
+    name.split([' ', ',', '(', ')']).filter(|word| !word.is_empty())
+}
+
+/// A name without the words that all names have. In a sweep, its values remain.
+fn differing_words(name: &str, names: &[&str]) -> String {
+    let own =
+        words(name).filter(|word| !names.iter().all(|name| words(name).any(|it| it == *word)));
+    Some(own.collect::<Vec<_>>().join(" ")).filter(|own| !own.is_empty()).unwrap_or(name.into())
+}
+
 /// The first word of a name that none of the other names has.
 fn own_word<'a>(name: &'a str, names: &[&'a str]) -> Option<&'a str> {
-    let words = |name: &'a str| name.split([' ', ',', '(', ')']).filter(|word| !word.is_empty());
     let has = |word: &str| names.iter().filter(|name| words(name).any(|it| it == word)).count();
     words(name).find(|word| has(word) == 1)
 }

@@ -1,7 +1,7 @@
 //! Lays out a line chart: its edges, axes and tick labels.
 
 use super::axis::{self, Axis, DRAWABLE};
-use super::labels::{PlotPoint, REGULAR, width, wrap};
+use super::labels::{PlotPoint, REGULAR, short_names, width, wrap};
 use super::text::{keep_units, number};
 use crate::report::{AxisScale, LineChart};
 
@@ -176,6 +176,7 @@ fn x_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
         values.chain(curves.bands.iter().map(|band| band.to).filter(|to| DRAWABLE.contains(to)));
     let is_linear = curves.scale.is_linear();
     let values = match range(values) {
+        _ if let Some(named) = &curves.named => (0.75, named.labels.len() as f64 + 0.25),
         Some((_, high)) if is_linear => (0.0, if high > 0.0 { high } else { 1.0 }),
         Some((low, high)) if low < high => (low, high),
         Some((low, _)) => (low / 2.0, low * 2.0),
@@ -212,6 +213,7 @@ fn caption(curves: &LineChart, size: ChartSize, unit: f64) -> String {
         AxisScale::Seconds => "seconds",
         AxisScale::Written => "GB written to the drive",
         AxisScale::Lag => "the consumer's lag, GB",
+        AxisScale::Named => curves.named.as_ref().map_or("", |it| &it.title),
     };
     let counted = if unit == 1e3 { "thousand " } else { "" };
     match asked(curves) {
@@ -234,11 +236,15 @@ fn ticks(
     let mut ticks: Vec<AxisTick> = Vec::new();
     let widest =
         |text: &[String]| text.iter().map(|text| width(text, size.font)).fold(0.0, f64::max);
+    let labels = Vec::from_iter(curves.named.iter().flat_map(|it| &it.labels).map(String::as_str));
+    let each = (x_axis.pixels.1 - x_axis.pixels.0) / labels.len().clamp(1, 5) as f64;
+    let labels = short_names(&labels, size.font, each);
     let mut add = |value: f64, apart: f64, is_asked: bool| {
         let text = match curves.scale {
             AxisScale::Percentiles => {
                 vec![axis::percentile(value), format!("1 in {}", number(value, 12))]
             }
+            AxisScale::Named => Vec::from_iter(labels.get(value as usize - 1).cloned()),
             _ => vec![number(value / unit, 12)],
         };
         let (line, half) = (x_axis.at(value), widest(&text) / 2.0);
@@ -265,6 +271,7 @@ fn ticks(
             let others = axis::decades_first(x_axis).into_iter();
             others.for_each(|rate| add(rate, size.width / 8.0, false));
         }
+        AxisScale::Named => (1..=labels.len()).for_each(|at| add(at as f64, 0.0, false)),
         AxisScale::Shards => extent.points.iter().for_each(|point| add(point.0, 0.0, false)),
         AxisScale::Seconds | AxisScale::Written | AxisScale::Lag => {
             let most = (size.width / 90.0).floor();

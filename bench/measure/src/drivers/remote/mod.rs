@@ -17,7 +17,6 @@ use super::page_cache::READ_SHARE_MIN;
 use crate::ceiling::TrialContext;
 use crate::load::fetch::{self, FetchCursor, FetchPlan};
 use crate::load::mixed::plan::{Flow, Production};
-use crate::load::records::RecordSpec;
 use crate::metrics::row::RawMetrics;
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 use tiered_log::{TieredLog, await_eviction, await_uploads, write_and_tier};
@@ -83,7 +82,7 @@ impl RemoteLoad {
 pub struct RemoteDriver {
     pub log: Rc<TieredLog>,
     pub load: RemoteLoad,
-    pub live: RecordSpec,
+    pub live: Production,
 }
 
 impl RemoteDriver {
@@ -126,7 +125,7 @@ impl RemoteDriver {
 struct ServedTrial<'a> {
     ctx: &'a TrialContext<'a>,
     log: &'a TieredLog,
-    live: &'a RecordSpec,
+    live: &'a Production,
     server: &'a ServerUnderTest,
     /// The tiered partition.
     old: PartitionAddr,
@@ -180,7 +179,7 @@ impl ServedTrial<'_> {
         (rate, behind): (f64, i64),
         beside: Option<Flow>,
     ) -> io::Result<RawMetrics> {
-        let production = Production::of(self.live, None, Some(rate))?;
+        let production = Production { rate: Some(rate), ..self.live.clone() };
         let partitions = vec![location];
         let live = FlowPlan { partitions, production, consumers: 1, behind, ..FlowPlan::default() };
         let live = live.flow(self.server)?;

@@ -6,7 +6,6 @@
 mod cluster;
 mod consume;
 mod error;
-mod keyed;
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -89,22 +88,10 @@ pub fn log_in(stream: &mut (impl Read + Write), login: &UserLogin) -> io::Result
 }
 
 /// Returns one endpoint for each leader. `leaders` has the address of each partition's leader.
-///
-/// Records with keys go to the partitions of their keys, so a request has many batches. Without
-/// keys a request has one batch, and goes to the leader's partitions round-robin.
-pub fn endpoints(
-    topic: &str,
-    leaders: &[ServerAddr],
-    batches: &BatchSet,
-) -> io::Result<Vec<ProduceEndpoint>> {
-    let is_keyed = batches.records.key_sizes().high > 0 && leaders.len() > 1;
-    let mut keyed = is_keyed.then(|| keyed::Splitter::new(batches, leaders)).transpose()?;
-    let endpoint = |(addr, partitions): (ServerAddr, Vec<i32>)| {
-        let frames = match &mut keyed {
-            Some(splitter) => keyed_frames(topic, &splitter.requests(addr)?, partitions.len()),
-            None => frames(topic, &partitions, leaders.len(), batches),
-        };
-        Ok(ProduceEndpoint { addr, frames: Arc::new(frames) })
+pub fn endpoints(topic: &str, leaders: &[ServerAddr], batches: &BatchSet) -> Vec<ProduceEndpoint> {
+    let endpoint = |(addr, partitions): (ServerAddr, Vec<i32>)| ProduceEndpoint {
+        addr,
+        frames: Arc::new(frames(topic, &partitions, leaders.len(), batches)),
     };
     by_address(leaders.iter().copied().zip(0..)).into_iter().map(endpoint).collect()
 }
@@ -122,20 +109,6 @@ pub fn frames(
         let records = RecordsRange { at: 0, len: batch.len() };
         produce(topic, number, vec![PartitionProduceData { index, records }], batch, out)
     })
-}
-
-fn keyed_frames(topic: &str, requests: &keyed::Requests, partitions: usize) -> ProduceFrames {
-    let spread = Spread::of(1, 1, &requests.payloads);
-    let mut frames = ProduceFrames::build(
-        WireProtocol::Kafka,
-        spread,
-        &requests.payloads,
-        |number, payload, out| {
-            produce(topic, number, requests.partition_data[number as usize].clone(), payload, out)
-        },
-    );
-    frames.partitions = partitions.min(requests.partition_data.len());
-    frames
 }
 
 /// Appends a Produce request to `frame`. `partition_data` says where in `payload` each partition's
@@ -204,8 +177,6 @@ fn only<'a, T>(items: &'a [T], what: &str) -> io::Result<&'a T> {
 mod tests {
     use super::*;
     use crate::load::batches;
-    use crate::load::records::{self, SizeRange};
-    use ringlog_engine::format::batch;
     use ringlog_kafka::messages::{
         AbortedTransaction, FetchResponse, FetchedPartition, FetchedTopic,
         PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
@@ -222,13 +193,6 @@ mod tests {
         request.topic_data[0].partition_data.clone()
     }
 
-    /// Two brokers that lead the partitions alternately.
-    fn leaders(partitions: u16) -> Vec<ServerAddr> {
-        (0..partitions)
-            .map(|index| std::net::SocketAddr::from(([127, 0, 0, 1], 1 + index % 2)).into())
-            .collect()
-    }
-
     #[test]
     fn a_produce_request_says_its_own_length_and_ends_in_its_batch() {
         let batches = batches::build(1024);
@@ -242,35 +206,6 @@ mod tests {
         let batch = &batches.all[batches.all.len() / 3 + 1];
         assert!(frame.ends_with(batch));
         assert_eq!(frames.payload(4), batch.len() as u64);
-    }
-
-    #[test]
-    fn keyed_requests_count_their_records_and_bytes_exactly_and_reach_every_partition() {
-        for (batch, low, codec) in [(1, 8, "none"), (50, 8, "lz4"), (50, 0, "none")] {
-            let (key, record) = (SizeRange { low, high: 8 }, SizeRange { low: 10, high: 90 });
-            let plain = records::RecordSpec::plain(0, batch);
-            let records = records::RecordSpec { key, record, codec: codec.into(), ..plain };
-            let leaders = leaders(301);
-            let mut is_reached = vec![false; leaders.len()];
-            for endpoint in
-                endpoints("t", &leaders, &batches::from_spec(&records).unwrap()).unwrap()
-            {
-                for number in 0..endpoint.frames.count() {
-                    let frame = frame(&endpoint.frames, number);
-                    let (mut records, mut bytes) = (0, 0);
-                    for data in partition_data(frame) {
-                        assert_eq!(leaders[data.index as usize], endpoint.addr);
-                        is_reached[data.index as usize] = true;
-                        let header = batch::verify_stored(&frame[data.records.range()]).unwrap();
-                        records += header.records_count as u64;
-                        bytes += header.total_len() as u64;
-                    }
-                    assert_eq!(records, endpoint.frames.records_each);
-                    assert_eq!(bytes, endpoint.frames.payload(number));
-                }
-            }
-            assert!(is_reached.iter().all(|is_reached| *is_reached), "{batch} {low} {codec}");
-        }
     }
 
     fn ack(codes: &[Code]) -> Vec<u8> {

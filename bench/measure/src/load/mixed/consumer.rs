@@ -12,14 +12,17 @@ use ringlog_engine::format::record;
 use super::plan::{
     CHECK_FAILED, Flow, FlowPartition, FlowTopic, NextStep, Reading, STEP_BYTES, StepContext,
 };
-use super::stamps::Stamp;
 use crate::load::channel::Channel;
 use crate::load::fetch::PartitionRef;
 use crate::load::kafka::FetchSession;
+use crate::load::stamps::Stamp;
 use crate::load::wire::{self, FetchedPart};
 
 /// No batch of the load is larger before compression.
 const BATCH_BYTES_MAX: u64 = 1 << 30;
+
+/// Paced consumers may make up for this much time that they have lost.
+const PACE_SLACK_NS: u64 = 20_000_000;
 
 struct PartitionCursor<'a> {
     partition: &'a FlowPartition,
@@ -37,8 +40,6 @@ pub(super) struct MixedConsumer<'a> {
     /// When the fetch in flight was sent.
     asked_at: Option<u64>,
     asked: u32,
-    /// When the first fetch was sent, from which the flow's `read_pace` counts.
-    began: Option<u64>,
     fetch_bytes: usize,
 }
 
@@ -51,7 +52,6 @@ struct SubscriptionReader<'a> {
     first: usize,
     /// `None` in ringlog's protocol.
     session: Option<FetchSession>,
-    bytes: u64,
     plain: Vec<u8>,
     workspace: Workspace,
 }
@@ -84,12 +84,11 @@ impl<'a> MixedConsumer<'a> {
             cursors,
             first: 0,
             session: matches!(log, PartitionRef::Kafka { .. }).then(FetchSession::default),
-            bytes: 0,
             plain: Vec::new(),
             workspace: Workspace::new(),
         };
         let channel = Channel::connect(*addr, log.protocol())?;
-        Ok(Self { channel, reader, asked_at: None, asked: 0, began: None, fetch_bytes })
+        Ok(Self { channel, reader, asked_at: None, asked: 0, fetch_bytes })
     }
 
     /// Reads the response, and sends the next fetch.
@@ -111,9 +110,7 @@ impl<'a> MixedConsumer<'a> {
         let mut next = NextStep::OnEvent;
         if asked_at.is_none() && cx.flow.is_reading() {
             let now = cx.now();
-            let paced = |pace| (reader.bytes as f64 / pace as f64 * 1e9) as u64;
-            let allowed =
-                self.began.get_or_insert(now).saturating_add(cx.flow.read_pace.map_or(0, paced));
+            let allowed = cx.flow.counts.fetches_at.load(SeqCst);
             if allowed > now {
                 next = NextStep::At(allowed);
             } else {
@@ -177,7 +174,12 @@ impl SubscriptionReader<'_> {
             // Without live records there is only the latency of the fetch itself.
             cx.tally.record_end_to_end(cx.start, now, asked_at);
         }
-        self.bytes += bytes;
+        if let Some(pace) = cx.flow.read_pace {
+            // Time in which nobody has read earns no burst.
+            let took = (bytes as f64 / pace as f64 * 1e9) as u64;
+            cx.flow.counts.fetches_at.fetch_max(asked_at.saturating_sub(PACE_SLACK_NS), SeqCst);
+            cx.flow.counts.fetches_at.fetch_add(took, SeqCst);
+        }
         cx.tally.read.add(records, bytes);
         cx.flow.counts.read.fetch_add(records, SeqCst);
         cx.flow.counts.read_bytes.fetch_add(bytes, SeqCst);

@@ -9,11 +9,12 @@ pub mod commits;
 mod consumer;
 pub mod plan;
 mod producer;
+mod queue;
 mod send_buffer;
-pub mod stamps;
 mod worker;
 
 use std::io;
+use std::ops::Range;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
@@ -23,12 +24,16 @@ use crate::metrics::timeline::MixedTally;
 use crate::sys;
 pub use plan::CHECK_FAILED;
 use plan::{Flow, SharedState};
+use queue::QueueHistory;
 use worker::Worker;
 
 /// Kafka's `request.timeout.ms`. A shorter pause of the server is measured, not an error.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The interval at which [`RunningLoad::wait`] checks its condition.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
+
+/// A span begins this long after it was set, so that every thread knows it by then.
+const SPAN_DELAY: Duration = Duration::from_millis(3);
 
 /// Connects the clients of `flows`, gives each flow one thread for each of the load's CPUs, and
 /// runs `script`. Producers start at once, consumers when they are resumed. Only the first flow is
@@ -59,7 +64,8 @@ pub fn run<T>(
             });
         }
         let (threads, progress) = (cpus.len(), (0, start));
-        script(&mut RunningLoad { start, flows, shared, threads, tallies, progress })
+        let (queue, spans) = Default::default();
+        script(&mut RunningLoad { start, flows, shared, threads, tallies, progress, queue, spans })
     })
 }
 
@@ -72,13 +78,23 @@ pub struct RunningLoad<'a> {
     tallies: Receiver<io::Result<MixedTally>>,
     /// The records that were acked or read so far, and when that number last changed.
     progress: (u64, Instant),
+    queue: QueueHistory,
+    /// The calls of [`Self::send_for`] so far.
+    spans: u64,
 }
 
 impl RunningLoad<'_> {
     /// Takes what was measured since the last call. The threads also apply a change of
     /// [`Flow::set_reading`] now.
     pub fn take(&mut self) -> io::Result<MixedTally> {
-        let fresh = (0..self.threads).map(|_| MixedTally::new(self.flows[0].sliced_over)).collect();
+        self.exchange(self.fresh_tallies())
+    }
+
+    fn fresh_tallies(&self) -> Vec<MixedTally> {
+        (0..self.threads).map(|_| MixedTally::new(self.flows[0].sliced_over)).collect()
+    }
+
+    fn exchange(&mut self, fresh: Vec<MixedTally>) -> io::Result<MixedTally> {
         *self.shared.fresh.lock().expect("no thread panics while it takes a tally") = fresh;
         self.shared.epoch.fetch_add(1, SeqCst);
         let next = || self.tallies.recv_timeout(SILENCE_MAX).map_err(io::Error::other)?;
@@ -87,6 +103,48 @@ impl RunningLoad<'_> {
             sum.add_thread(&next()?);
         }
         Ok(sum)
+    }
+
+    /// Makes the producers begin their schedule anew, and end it after `time`. What was measured
+    /// until now is dropped. Returns the start and the end.
+    pub fn send_for(&mut self, time: Duration) -> io::Result<Range<Instant>> {
+        let fresh = self.fresh_tallies();
+        let from = self.start.elapsed() + SPAN_DELAY;
+        let span = from.as_nanos() as u64..(from + time).as_nanos() as u64;
+        *self.shared.span.lock().expect("no thread panics with the span") = Some(span);
+        self.spans += 1;
+        self.exchange(fresh)?;
+        std::thread::sleep(from.saturating_sub(self.start.elapsed()));
+        Ok(self.start + from..self.start + from + time)
+    }
+
+    pub fn stop_sending(&self) {
+        self.shared.is_finishing.store(true, SeqCst);
+    }
+
+    /// Waits until the producers have sent their span and have all its acks, or until `deadline`.
+    pub fn wait_for_acks(&mut self, deadline: Instant) -> io::Result<()> {
+        let flow = &self.flows[0];
+        let spans = self.spans * (flow.production.producers * flow.topics.len()) as u64;
+        self.wait(deadline, || flow.counts.spans.load(SeqCst) >= spans && flow.unacked() == 0)
+            .map(drop)
+    }
+
+    /// Like [`Self::take`], at the end of a load whose records may still lack their acks.
+    pub fn abandon(&mut self) -> io::Result<MixedTally> {
+        self.shared.is_abandoning.store(true, SeqCst);
+        self.take()
+    }
+
+    /// The records of the first flow that are overdue now.
+    pub fn behind(&self) -> u64 {
+        self.flows[0].behind(self.start.elapsed())
+    }
+
+    /// The records by which the queue of those has grown for good since `since`.
+    pub fn queue_growth(&self, since: Instant) -> Option<u64> {
+        let since = since.saturating_duration_since(self.start);
+        self.queue.growth(since.as_secs_f64(), self.start.elapsed().as_secs_f64())
     }
 
     /// Lets the load run until `deadline` or a signal. Returns true as soon as `is_done` does.
@@ -100,6 +158,7 @@ impl RunningLoad<'_> {
                 return Err(error);
             }
             self.check_progress(now)?;
+            self.queue.add(self.start.elapsed().as_secs_f64(), self.behind());
         }
         Ok(true)
     }
@@ -123,7 +182,7 @@ impl RunningLoad<'_> {
     /// first flow has read them all. Returns what was measured since the last [`Self::take`].
     pub fn finish(&mut self) -> io::Result<MixedTally> {
         let flows = self.flows;
-        self.shared.is_finishing.store(true, SeqCst);
+        self.stop_sending();
         flows.iter().enumerate().for_each(|(at, flow)| flow.set_reading(at == 0));
         let mut tally = self.take()?;
         let is_done = || flows[0].unacked() == 0 && flows[0].backlog() == 0;

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use ringlog_engine::format::batch::Codec;
 
-use super::stamps::STAMP_BYTES;
 use crate::load::address::ServerAddr;
 use crate::load::batches::DISTINCT_BYTES;
 use crate::load::fetch::PartitionRef;
@@ -75,10 +74,11 @@ pub struct Flow {
     pub subscriptions: usize,
     /// The consumers of each subscription. They share its partitions round-robin.
     pub consumers: usize,
-    /// The most bytes per second that each consumer reads.
+    /// The most bytes per second that all consumers together read.
     pub read_pace: Option<u64>,
     pub reading: Reading,
-    /// If set, end-to-end latencies are also kept in time slices, for a trial of this length.
+    /// If set, latencies are also kept in time slices, for a trial of this length. They are those
+    /// until a consumer has a record, or without consumers until its ack.
     pub sliced_over: Option<Duration>,
     pub counts: FlowCounts,
 }
@@ -111,9 +111,13 @@ pub struct Production {
 #[derive(Default)]
 pub struct FlowCounts {
     is_reading: AtomicBool,
+    /// The time from which `read_pace` allows the next fetch.
+    pub(super) fetches_at: AtomicU64,
     pub(super) sent: AtomicU64,
     /// The sum of the times at which the producers' next requests are due, in records.
     pub(super) scheduled: AtomicU64,
+    /// The spans that the producers have completed, summed over them.
+    pub(super) spans: AtomicU64,
     pub(super) acked: AtomicU64,
     pub(super) read: AtomicU64,
     /// Bytes of the batches that were acked, and of those that were read.
@@ -126,7 +130,7 @@ impl Production {
     /// One producer of these records, with a pool of `values` values if that is given.
     pub fn of(records: &RecordSpec, values: Option<usize>, rate: Option<f64>) -> io::Result<Self> {
         let mut source = RecordGenerator::open(records)?;
-        let fitting = VALUES_BYTES_MAX / (records.sizes().mean() as usize).max(STAMP_BYTES);
+        let fitting = VALUES_BYTES_MAX / records.value_bytes() as usize;
         let distinct = fitting / (VALUES_BYTES_MAX / (2 * DISTINCT_BYTES));
         let least = VALUES.max(records.batch as usize).max(distinct);
         // With a prime number, a partition gets all values, however many partitions take turns.
@@ -137,10 +141,7 @@ impl Production {
         };
         let values = values.or(usual).unwrap_or(fitting);
         let (mut values, mut keys) = (vec![Vec::new(); values.min(fitting).max(1)], Vec::new());
-        for value in &mut values {
-            source.value(value);
-            value.resize(value.len().max(STAMP_BYTES), 0);
-        }
+        values.iter_mut().for_each(|value| source.stampable_value(value));
         keys.resize(if records.key_sizes().high > 0 { KEYS } else { 0 }, Vec::new());
         keys.iter_mut().for_each(|key| source.key(key));
         let (codec, batch) = (Some(records.codec()), records.batch as usize);
@@ -217,7 +218,11 @@ pub(super) struct SharedState {
     pub epoch: AtomicU64,
     /// The empty tallies that they continue with. Allocating one would delay a thread's records.
     pub fresh: Mutex<Vec<MixedTally>>,
+    /// The times within which the producers' records are due, if these have limits.
+    pub span: Mutex<Option<Range<u64>>>,
     pub is_finishing: AtomicBool,
+    /// Records without an ack then count with their wait so far.
+    pub is_abandoning: AtomicBool,
     pub is_over: AtomicBool,
 }
 
@@ -233,6 +238,7 @@ pub(super) enum NextStep {
 pub(super) struct StepContext<'a> {
     pub start: Instant,
     pub flow: &'a Flow,
+    pub span: &'a Range<u64>,
     pub is_finishing: bool,
     pub tally: &'a mut MixedTally,
 }
@@ -241,5 +247,17 @@ impl StepContext<'_> {
     /// Nanoseconds since the start of the load, the unit of all times in it.
     pub fn now(&self) -> u64 {
         self.start.elapsed().as_nanos() as u64
+    }
+
+    /// Counts a record's latency. Its producer's buffer had space for it from `space_at` on.
+    pub fn record_ack(&mut self, now: u64, due: u64, space_at: u64) {
+        let (tally, took) = (&mut *self.tally, Duration::from_nanos(now.saturating_sub(due)));
+        if let Some(slices) = tally.slices.as_mut().filter(|_| self.flow.subscriptions == 0) {
+            return slices.record(self.start + Duration::from_nanos(now), took);
+        }
+        let delay = Duration::from_nanos(space_at.saturating_sub(due));
+        tally.publish.record(took);
+        tally.split.delay.record(delay);
+        tally.split.publish.record(took.saturating_sub(delay));
     }
 }

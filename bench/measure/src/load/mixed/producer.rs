@@ -19,18 +19,26 @@ use ringlog_wire::types::AckLevel;
 
 use super::plan::{Flow, FlowPartition, FlowTopic, NextStep, STEP_BYTES, StepContext};
 use super::send_buffer::SendBuffer;
-use super::stamps::{BatchWriter, Stamp};
-use crate::load::batches::now_ms;
 use crate::load::channel::Channel;
 use crate::load::fetch::PartitionRef;
 use crate::load::frames::by_address;
 use crate::load::kafka;
-use crate::load::open_loop::poisson_gap;
+use crate::load::stamps::{BatchWriter, Stamp, now_ms};
 
 /// Small requests are written together, up to this many bytes.
 const COALESCE_BYTES: usize = 64 << 10;
 /// The interval at which a closed loop checks whether the consumers have caught up.
 const BACKPRESSURE_NS: u64 = 1_000_000;
+
+/// A thread needs up to this long to wake up for a request. That time is no part of the server's
+/// latency, so the request's records count as due so much later.
+const WAKE_UP_NS_MAX: u64 = 60_000;
+
+/// The time until the next arrival of a Poisson process.
+fn poisson_gap(rng: &mut Prng, mean: f64) -> f64 {
+    const STEPS: u64 = 1 << 53;
+    -((rng.below(STEPS) + 1) as f64 / STEPS as f64).ln() * mean
+}
 
 /// A record that is about to be sent. The order of the fields groups records into requests.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +90,11 @@ pub(super) struct MixedProducer<'a> {
     /// The connection and the next sequence number of each partition.
     routes: Vec<(u32, u32)>,
     next_due: f64,
+    /// The time from the start of a span until this producer's first record.
+    first_due: f64,
+    /// The start of the span that it sends in, and whether it has sent all of that.
+    span_start: u64,
+    has_sent_span: bool,
     /// The time between this producer's records: within a request, and on average.
     gap: f64,
     mean_gap: f64,
@@ -130,6 +143,9 @@ impl<'a> MixedProducer<'a> {
             number: (index % producers) as u16,
             routes,
             next_due: turn * index as f64,
+            first_due: turn * index as f64,
+            span_start: 0,
+            has_sent_span: true,
             gap,
             mean_gap,
             turn: rng.below(1 << 30) as usize,
@@ -151,14 +167,24 @@ impl<'a> MixedProducer<'a> {
         // Requests that wait for the socket are not added to, which bounds the outbox.
         let mut budget = if self.has_unsent() { 0 } else { COALESCE_BYTES };
         let mut next = NextStep::OnEvent;
-        while !cx.is_finishing {
+        if self.span_start != cx.span.start {
+            self.end_span(cx.flow);
+            (self.span_start, self.has_sent_span) = (cx.span.start, false);
+            self.next_due = cx.span.start as f64 + self.first_due;
+        }
+        loop {
             let fill = self.gap * (plan.batch - 1) as f64;
             let wait = plan.linger.map_or(fill, |linger| fill.min(linger.as_nanos() as f64));
             let ready = (self.next_due + wait).ceil() as u64;
             let position =
                 if plan.rate.is_some() { (ready as f64 / self.mean_gap) as u64 } else { 0 };
             let before = std::mem::replace(&mut self.scheduled, position);
-            cx.flow.counts.scheduled.fetch_add(position - before, SeqCst);
+            cx.flow.counts.scheduled.fetch_add(position.wrapping_sub(before), SeqCst);
+            let due = if plan.rate.is_some() { self.next_due.round() as u64 } else { now };
+            if cx.is_finishing || due >= cx.span.end {
+                self.end_span(cx.flow);
+                break;
+            }
             let is_full = self.in_flight.iter().any(|one| one.places >= plan.window);
             if plan.rate.is_none() && cx.flow.backlog() > plan.backlog_max {
                 next = NextStep::At(now + BACKPRESSURE_NS);
@@ -168,10 +194,12 @@ impl<'a> MixedProducer<'a> {
                 next = if is_full { NextStep::OnEvent } else { NextStep::Now };
                 self.was_blocked = true;
             } else {
+                let mut waking = 0;
                 if plan.rate.is_some() && !self.was_blocked {
-                    cx.tally.delay.record(Duration::from_nanos(now - ready));
+                    waking = (now - ready).min(WAKE_UP_NS_MAX);
+                    cx.tally.delay.record(Duration::from_nanos(now - ready - waking));
                 }
-                self.draw(cx.flow, now);
+                self.draw(cx.flow, now, waking);
                 let space_at = self.buffer.enter(self.records.len(), now);
                 budget = budget.saturating_sub(self.encode(cx.flow, space_at)?);
                 continue;
@@ -186,18 +214,32 @@ impl<'a> MixedProducer<'a> {
         Ok(if has_more { NextStep::Now } else { next })
     }
 
+    fn end_span(&mut self, flow: &Flow) {
+        if !std::mem::replace(&mut self.has_sent_span, true) {
+            flow.counts.spans.fetch_add(1, SeqCst);
+        }
+    }
+
+    /// Counts the records in flight with their wait so far, because they may be the slowest.
+    pub fn count_unacked(&self, cx: &mut StepContext<'_>) {
+        let now = cx.now();
+        for due in self.in_flight.iter().flat_map(|sent| &sent.dues) {
+            cx.record_ack(now, *due, 0);
+        }
+    }
+
     fn has_unsent(&self) -> bool {
         self.channels.iter().any(|channel| !channel.outbox.is_empty())
     }
 
     /// Takes the due records from the schedule, and gives them their keys and partitions.
-    fn draw(&mut self, flow: &Flow, now: u64) {
+    fn draw(&mut self, flow: &Flow, now: u64, waking: u64) {
         let (plan, partitions) = (&flow.production, self.routes.len());
         self.records.clear();
         self.turn += usize::from(plan.keys.is_empty());
         let dues = (0..plan.batch).map(|number| self.next_due + self.gap * number as f64);
         for due in dues.take_while(|due| *due <= now as f64) {
-            let due = if plan.rate.is_some() { due as u64 } else { now };
+            let due = if plan.rate.is_some() { now.min(due as u64 + waking) } else { now };
             let (key, partition) = match plan.keys.len() {
                 0 => (u32::MAX, (self.turn % partitions) as u32),
                 keys => {
@@ -280,11 +322,7 @@ impl<'a> MixedProducer<'a> {
                 let request = request.ok_or_else(|| io::Error::other("an ack for no request"))?;
                 let now = *now.get_or_insert_with(|| cx.now());
                 for due in sent.dues.drain(..request.records) {
-                    let took = Duration::from_nanos(now.saturating_sub(due));
-                    let delay = Duration::from_nanos(request.space_at.saturating_sub(due));
-                    cx.tally.publish.record(took);
-                    cx.tally.split.delay.record(delay);
-                    cx.tally.split.publish.record(took.saturating_sub(delay));
+                    cx.record_ack(now, due, request.space_at);
                 }
                 sent.acked = sent.acked.wrapping_add(1);
                 sent.places -= usize::from(request.frees_place);

@@ -2,6 +2,9 @@
 //!
 //! One thread runs both kinds, because two threads on one core would measure the kernel's
 //! scheduler. A background load has threads of its own, which never take a CPU from these.
+//!
+//! The thread sleeps whenever nothing is due. If it spun, a kernel worker that completes the
+//! server's commit on its CPU would wait for the scheduler.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -15,14 +18,14 @@ use super::plan::{Flow, NextStep, SharedState, StepContext};
 use super::producer::MixedProducer;
 use crate::load::channel::Channel;
 use crate::load::frames::by_address;
-use crate::load::open_loop::WAKE_UP_LATENCY;
 use crate::machine::schedstat::ThreadTime;
 use crate::metrics::timeline::MixedTally;
 use crate::sys::{self, EdgePoller};
 
 /// A change of the shared state is noticed within this time.
 const SLEEP_MAX: Duration = Duration::from_millis(2);
-/// All fetches in flight together ask for this many bytes, each for 64 KiB to 8 MiB.
+/// All fetches in flight together ask for this many bytes, each for 64 KiB to 8 MiB. Paced
+/// consumers ask for 10 ms of their pace, because larger bursts would decide what they disturb.
 const FETCHES_BYTES: usize = 256 << 20;
 const EVENTS_MAX: usize = 256;
 
@@ -75,7 +78,10 @@ impl<'a> Worker<'a> {
             deal(Client::Producer(Box::new(MixedProducer::connect(flow, index)?)))?;
         }
         let members = flow.subscriptions * flow.consumers;
-        let bytes = (FETCHES_BYTES / (members * flow.topics.len()).max(1)).clamp(64 << 10, 8 << 20);
+        let together = flow
+            .read_pace
+            .map_or(FETCHES_BYTES, |pace| (pace as usize / 100).clamp(1 << 20, FETCHES_BYTES));
+        let bytes = (together / (members * flow.topics.len()).max(1)).clamp(64 << 10, 8 << 20);
         for (topic, member) in flow.topics.iter().flat_map(|it| (0..members).map(move |n| (it, n)))
         {
             let all = topic.partitions.iter().map(|partition| partition.addr).zip(0..);
@@ -107,31 +113,47 @@ impl<'a> Worker<'a> {
     ) -> io::Result<()> {
         let Self { flow, slots, epoll, owners } = self;
         let mut tally = MixedTally::default();
-        // A load that lingers anyway gains nothing from spinning before its records are due.
-        let spin = if flow.production.linger.is_some() { Duration::ZERO } else { WAKE_UP_LATENCY };
-        let (mut epoch, mut spun, mut now) = (0, 0, 0);
+        let (mut epoch, mut span) = (0, 0..u64::MAX);
+        sys::precise_timers()?;
         let mut times = (sys::thread_cpu(), ThreadTime::own().waited);
         let (mut timers, mut ready, mut active) = (BinaryHeap::new(), Vec::new(), Vec::new());
-        let mut was_idle = false;
         active.extend(0..slots.len());
         while !shared.is_over.load(SeqCst) {
             let timer = timers.peek().map(|Reverse((at, _))| Duration::from_nanos(*at));
-            let sleep = timer.map_or(SLEEP_MAX, |at| at.saturating_sub(start.elapsed() + spin));
+            let sleep = timer.map_or(SLEEP_MAX, |at| at.saturating_sub(start.elapsed()));
             epoll.wait(
                 if active.is_empty() { sleep.min(SLEEP_MAX) } else { Duration::ZERO },
                 &mut ready,
             )?;
             if epoch != shared.epoch.load(SeqCst) {
+                span = shared
+                    .span
+                    .lock()
+                    .expect("no thread panics with the span")
+                    .clone()
+                    .unwrap_or(span);
+                if shared.is_abandoning.load(SeqCst) {
+                    let cx = &mut StepContext {
+                        start,
+                        flow,
+                        span: &span,
+                        is_finishing: true,
+                        tally: &mut tally,
+                    };
+                    for slot in slots.iter() {
+                        if let Client::Producer(producer) = &slot.client {
+                            producer.count_unacked(cx);
+                        }
+                    }
+                }
                 if let Some(tallies) = tallies {
                     let fresh = shared.fresh.lock().ok().and_then(|mut all| all.pop());
                     let mut done = std::mem::replace(&mut tally, fresh.unwrap_or_default());
                     let now = (sys::thread_cpu(), ThreadTime::own().waited);
                     let (cpu, waited) = std::mem::replace(&mut times, now);
                     done.load_cpu = now.0 - cpu;
-                    // The time of spinning includes the waits for a CPU during it.
-                    let ran = done.load_cpu.as_secs_f64() - std::mem::take(&mut spun) as f64 / 1e9;
-                    let waited = (now.1 - waited + ran.min(0.0)).max(0.0);
-                    done.busiest = ThreadTime { ran: ran.max(0.0), waited };
+                    done.busiest =
+                        ThreadTime { ran: done.load_cpu.as_secs_f64(), waited: now.1 - waited };
                     tallies.send(Ok(done)).ok();
                 }
                 epoch += 1;
@@ -141,19 +163,17 @@ impl<'a> Worker<'a> {
                 slots[slot].client.channels()[channel].is_readable = true;
                 active.push(slot);
             }
-            let before = std::mem::replace(&mut now, start.elapsed().as_nanos() as u64);
+            let now = start.elapsed().as_nanos() as u64;
             while timers.peek().is_some_and(|Reverse((at, _))| *at <= now) {
                 active.extend(timers.pop().map(|Reverse((_, slot))| slot));
-            }
-            if std::mem::replace(&mut was_idle, active.is_empty()) && sleep.is_zero() {
-                spun += now - before;
             }
             active.sort_unstable();
             active.dedup();
             let (is_finishing, mut kept) = (shared.is_finishing.load(SeqCst), 0);
             for at in 0..active.len() {
                 let Slot { client, wakes_at } = &mut slots[active[at]];
-                let cx = &mut StepContext { start, flow, is_finishing, tally: &mut tally };
+                let cx =
+                    &mut StepContext { start, flow, span: &span, is_finishing, tally: &mut tally };
                 match client.step(cx)? {
                     NextStep::Now => (active[kept], kept) = (active[at], kept + 1),
                     NextStep::At(next) if next != *wakes_at => {

@@ -7,6 +7,7 @@ use super::{SizeRange, Xorshift};
 
 pub(super) const KEY_SIZES: SizeRange = SizeRange { low: 16, high: 16 };
 pub(super) const VALUE_SIZES: SizeRange = SizeRange { low: 275, high: 315 };
+pub(super) const VALUE_BYTES: f64 = 291.0;
 
 const ACTIONS: [&str; 6] = ["viewed", "viewed", "viewed", "searched", "added", "ordered"];
 const COUNTRIES: [&str; 8] = ["US", "US", "DE", "IN", "BR", "JP", "FR", "GB"];

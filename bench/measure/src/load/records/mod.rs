@@ -11,15 +11,17 @@ use clap::builder::{PathBufValueParser, TypedValueParser};
 use serde::{Deserialize, Serialize};
 
 use ringlog_engine::format::batch::Codec;
+use ringlog_engine::policy::units::parse_size;
 
-use crate::text::significant;
+use super::stamps::STAMP_BYTES;
 
 pub use payload_file::PayloadFile;
 
 /// Seed of the random payload, which is the same in every run.
 const SEED: u64 = 0x7269_6e67_6c6f_6721;
-/// Longer lines of a payload file are cut to this length. It is also the largest record size.
+/// Longer lines of a payload file are cut to this length.
 const LINE_BYTES_MAX: usize = 64 << 10;
+const SIZE_MAX: u64 = 1 << 20;
 
 /// An inclusive range from which sizes in bytes are drawn. Both ends are equal for a fixed size.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,13 +42,11 @@ impl FromStr for SizeRange {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (low, high) = text.split_once('-').unwrap_or((text, text));
-        match (low.trim().parse(), high.trim().parse()) {
-            (Ok(low), Ok(high)) if low <= high && high <= LINE_BYTES_MAX as u32 => {
-                Ok(Self { low, high })
+        match (parse_size(low), parse_size(high)) {
+            (Some(low), Some(high)) if low <= high && high <= SIZE_MAX => {
+                Ok(Self { low: low as u32, high: high as u32 })
             }
-            _ => {
-                Err(format!("'{text}' is neither a size up to 65536 nor a range such as 100-2000"))
-            }
+            _ => Err(format!("'{text}' is neither a size up to 1MiB nor a range such as 100-2KiB")),
         }
     }
 }
@@ -55,8 +55,7 @@ impl TryFrom<String> for SizeRange {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        // A workload file may have one size that is larger than the flags allow.
-        text.parse().map(|size| Self { low: size, high: size }).or_else(|_| text.parse())
+        text.parse()
     }
 }
 
@@ -72,17 +71,17 @@ impl From<SizeRange> for String {
 
 // No doc comment: clap would show it as the help text of every command that takes these flags.
 #[derive(Args, Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[serde(default, rename_all = "kebab-case")]
 pub struct RecordSpec {
-    /// Size of each record's value in bytes, or a range to draw it from, such as 100-2000
+    /// Size of each record's value, such as 2KiB, or a range to draw it from, such as 100-2000
     #[arg(long, default_value = "1024", value_name = "BYTES")]
     pub record: SizeRange,
-    /// Size of each record's key in bytes, or a range to draw it from; 0 for no key. With
-    /// --kafka, a record goes to the partition of its key, as from Kafka's Java producer
+    /// Size of each record's key, or a range; 0 for no key. A record goes to the partition of its
+    /// key, as from Kafka's Java producer
     #[arg(long, default_value = "0", value_name = "BYTES")]
     pub key: SizeRange,
-    /// Number of records in each request; they form one batch for each of its partitions
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    // The most records of a request. Several flags of a load decide it.
+    #[arg(skip)]
     pub batch: u32,
     /// Use the lines of this file as values, over and over, instead of random bytes
     #[arg(long, value_name = "FILE")]
@@ -101,29 +100,20 @@ pub struct RecordSpec {
     pub codec: String,
 }
 
-pub fn parse_codec(name: &str) -> Result<String, String> {
+fn parse_codec(name: &str) -> Result<String, String> {
     match Codec::from_name(name) {
         Some(_) => Ok(name.to_string()),
         None => Err(format!("'{name}' is not a codec: use none, gzip, snappy, lz4 or zstd")),
     }
 }
 
-impl RecordSpec {
-    /// Says how long a batch takes to fill at two rates, in records per second. In an open loop
-    /// that time is part of the records' latency. Empty if each record is sent alone.
-    pub fn filling(&self, low: f64, high: f64) -> String {
-        let ms = |rate: f64| significant(f64::from(self.batch) / rate * 1e3);
-        match self.batch {
-            ..2 => String::new(),
-            n => format!(
-                "a batch of {n} takes {} ms to fill at {low}/s and {} ms at {high}/s, and the \
-                 latency of its records includes that",
-                ms(low),
-                ms(high)
-            ),
-        }
+impl Default for RecordSpec {
+    fn default() -> Self {
+        Self::plain(1024, 1)
     }
+}
 
+impl RecordSpec {
     /// Records with random values of one size, without keys or compression.
     pub fn plain(record: u32, batch: u32) -> Self {
         let of = |size| SizeRange { low: size, high: size };
@@ -138,6 +128,18 @@ impl RecordSpec {
         self.payload_file.as_ref().map_or(generated, PayloadFile::sizes)
     }
 
+    /// The mean size of a value. A shorter one is lengthened for its stamp.
+    pub fn value_bytes(&self) -> f64 {
+        let generated = if self.events { events::VALUE_BYTES } else { self.record.mean() };
+        let mean = self.payload_file.as_ref().map_or(generated, PayloadFile::mean_bytes);
+        mean.max(STAMP_BYTES as f64)
+    }
+
+    /// The mean size of a record's key and value together.
+    pub fn mean_bytes(&self) -> f64 {
+        self.value_bytes() + self.key_sizes().mean()
+    }
+
     pub fn key_sizes(&self) -> SizeRange {
         if self.events { events::KEY_SIZES } else { self.key }
     }
@@ -146,14 +148,21 @@ impl RecordSpec {
         Codec::from_name(&self.codec).unwrap_or(Codec::None)
     }
 
-    pub fn payload(&self) -> String {
-        let what = match (&self.payload_file, self.compressible) {
+    /// Such as "2048 random bytes with keys, zstd".
+    pub fn describe(&self) -> String {
+        let [low, high] = [self.record.low, self.record.high].map(|it| it.max(STAMP_BYTES as u32));
+        let size = String::from(SizeRange { low, high });
+        let values = match (&self.payload_file, self.compressible) {
             (Some(file), _) => file.label(),
             (None, _) if self.events => "JSON events".to_string(),
-            (None, 0) => "random bytes".to_string(),
-            (None, share) => format!("{share} % repeated bytes"),
+            (None, 0) => format!("{size} random bytes"),
+            (None, share) => format!("{size} bytes, {share} % of them repeated"),
         };
-        format!("{what}, codec {}", self.codec)
+        let keys = if self.key_sizes().high > 0 { " with keys" } else { "" };
+        match self.codec() {
+            Codec::None => format!("{values}{keys}"),
+            _ => format!("{values}{keys}, {}", self.codec),
+        }
     }
 }
 
@@ -177,6 +186,13 @@ impl<'a> RecordGenerator<'a> {
         }
         let len = self.noise.size(self.records.key);
         self.noise.fill(len, out);
+    }
+
+    /// Replaces `out` by the next value, which is long enough for a stamp.
+    pub fn stampable_value(&mut self, out: &mut Vec<u8>) {
+        out.clear();
+        self.value(out);
+        out.resize(out.len().max(STAMP_BYTES), 0);
     }
 
     pub fn value(&mut self, out: &mut Vec<u8>) {
@@ -278,6 +294,8 @@ mod tests {
             assert!(serde_json::from_slice::<serde_json::Value>(value).unwrap().is_object());
             assert!((sizes.low..=sizes.high).contains(&(value.len() as u32)), "{}", value.len());
         }
+        let mean = all.concat().len() as f64 / all.len() as f64;
+        assert!((mean - records.value_bytes()).abs() < 1.0, "{mean}");
         let mut key = Vec::new();
         RecordGenerator::open(&records).unwrap().key(&mut key);
         assert_eq!(key.len() as f64, records.key_sizes().mean());
@@ -298,7 +316,7 @@ mod tests {
         std::fs::write(&path, vec![b'x'; 2 * LINE_BYTES_MAX]).unwrap();
         let long = PayloadFile::read(path.clone()).unwrap();
         let records = RecordSpec { payload_file: Some(long), ..RecordSpec::plain(5, 1) };
-        assert!(records.payload().contains("cut at 65536"), "{}", records.payload());
+        assert!(records.describe().contains("cut at 65536"), "{}", records.describe());
         std::fs::write(&path, "").unwrap();
         assert!(PayloadFile::read(path).unwrap_err().contains("no lines"));
         assert!(PayloadFile::read("/no/such/file".into()).is_err());

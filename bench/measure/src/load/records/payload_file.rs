@@ -20,6 +20,7 @@ pub struct PayloadFile {
     path: PathBuf,
     sizes: SizeRange,
     bytes: usize,
+    lines: usize,
     is_text: bool,
 }
 
@@ -33,11 +34,21 @@ impl PayloadFile {
         let lens = || lines.iter().map(Vec::len);
         let [low, high] = [lens().min(), lens().max()].map(|len| len.unwrap_or(0) as u32);
         let is_text = !lines.iter().any(|line| line.contains(&0));
-        Self { path, sizes: SizeRange { low, high }, bytes: lens().sum(), is_text }
+        Self {
+            path,
+            sizes: SizeRange { low, high },
+            bytes: lens().sum(),
+            lines: lines.len(),
+            is_text,
+        }
     }
 
     pub(super) fn sizes(&self) -> SizeRange {
         self.sizes
+    }
+
+    pub(super) fn mean_bytes(&self) -> f64 {
+        self.bytes as f64 / self.lines.max(1) as f64
     }
 
     pub(super) fn lines(&self) -> io::Result<Vec<Vec<u8>>> {

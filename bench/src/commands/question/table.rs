@@ -1,12 +1,11 @@
 //! The table and the charts of an experiment file's report.
 
 use super::rows::RowResult;
-use crate::commands::values::{bars, cell, data, latency_chart, value};
+use crate::commands::values::{bars, cell, latency_chart, stored, value};
 use crate::harness::workload::Workload;
 use crate::metrics::row::TrialRow;
-use crate::report::data::{P50, P99};
 use crate::report::ratio::unit;
-use crate::report::{AxisScale, Chart, ChartLine, LineChart, ReportTable, TableColumn, TableRow};
+use crate::report::{Chart, LineChart, ReportTable, TableColumn, TableRow};
 use crate::trials::metric::Metric;
 use crate::trials::trial_set::TrialSet;
 
@@ -30,7 +29,7 @@ const PER_RECORD: [(&str, TrialValue); 3] = [
 /// Returns true if the table has the columns [`PER_RECORD`].
 pub fn compares_codecs(rows: &[RowResult<'_>]) -> bool {
     let codecs = rows.iter().filter_map(|row| match &row.case.workload {
-        Workload::Produce(produce) => Some(&produce.records.codec),
+        Workload::Produce(produce) => Some(&produce.load.records.codec),
         _ => None,
     });
     !codecs.is_sorted_by(|a, b| a == b)
@@ -77,21 +76,32 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     let beside = |row: &RowResult<'_>| {
         trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
     };
+    let has_stored = per_record.is_empty()
+        && rows.iter().any(|row| {
+            row.case.workload.load().records.codec != "none"
+                && row.case.workload.counts_own_records()
+        });
     let has_beside = rows.iter().any(|row| beside(row).is_some());
     let entry = |at: usize| {
         let case = rows[at].case;
         let has_rate = !matches!(case.workload, Workload::Restart(_));
         let mut values = vec![
-            trials.median(case, |row| Some(row.accepted.records_per_s)).filter(|_| has_rate),
+            trials.median(case, |row| Some(row.sustained().records_per_s)).filter(|_| has_rate),
             value(trials, case, Metric::Throughput).filter(|_| has_rate),
             value(trials, case, Metric::P50),
             value(trials, case, Metric::P99),
         ];
         values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
         values.extend(per_record.iter().map(|(_, of)| trials.median(case, of)));
+        values.extend(has_stored.then(|| trials.median(case, stored)));
         values.extend(has_beside.then(|| beside(&rows[at])));
         let cells = values.into_iter().map(cell).collect();
-        TableRow { name: case.title(), cells, remark: remark(rows, at, trials), is_best: false }
+        TableRow {
+            name: rows[at].title.clone(),
+            cells,
+            remark: remark(rows, at, trials),
+            is_best: false,
+        }
     };
     // Ratios of throughput are those of bytes, so that column stays where they are shown.
     let by_bytes = rows.iter().all(|row| row.metric() == Metric::Throughput);
@@ -111,6 +121,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
             .into_iter()
             .chain(optional.iter().map(optional_column))
             .chain(per_record.iter().map(|it| TableColumn { title: it.0.into(), is_minor: false }))
+            .chain(has_stored.then(|| TableColumn::new("stored, MB/s")))
             .chain(last)
             .collect(),
         entries: order(rows).into_iter().map(entry).collect(),
@@ -129,38 +140,13 @@ pub fn charts(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> Vec<Chart> {
     };
     let all = [
         chart(Metric::Throughput, Metric::Throughput),
-        by_rate(&ordered, trials).map(Chart::Curves),
         curves(&ordered, trials).map(Chart::Curves),
         chart(Metric::P50, Metric::P99),
         chart(Metric::CatchingUp, Metric::CatchingUp),
         chart(Metric::FirstAck, Metric::FirstAck),
     ];
-    all.into_iter().flatten().collect()
-}
-
-/// Draws the rows that have a list of rates. Their p99 is shown if each has enough records for it.
-fn by_rate(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {
-    let (data, mut names) = (data(trials), Vec::from_iter(rows.iter().map(|row| &row.case.name)));
-    names.sort();
-    names.dedup();
-    names.retain(|name| data.curve(name, P50).len() > 1);
-    let has_p99 =
-        names.iter().all(|name| data.curve(name, P99).len() == data.curve(name, P50).len());
-    let shown = if has_p99 { P99 } else { P50 };
-    let line = |name: &&String| ChartLine {
-        has_dots: true,
-        ..ChartLine::new(*name, data.curve(name, shown))
-    };
-    let title = format!("The {} of each row by its rate", shown.metric);
-    (!names.is_empty()).then(|| LineChart {
-        name: "by-rate".into(),
-        spoken: format!("{title}."),
-        title,
-        up: "milliseconds".into(),
-        scale: AxisScale::Rates,
-        lines: names.iter().map(line).collect(),
-        ..LineChart::default()
-    })
+    let cases = Vec::from_iter(rows.iter().map(|row| row.case));
+    super::sweep_charts::all(&cases, trials).into_iter().chain(all.into_iter().flatten()).collect()
 }
 
 fn curves(rows: &[&RowResult<'_>], trials: TrialSet<'_>) -> Option<LineChart> {

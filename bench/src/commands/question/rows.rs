@@ -19,6 +19,8 @@ pub type Descriptions = BTreeMap<String, String>;
 
 pub struct RowResult<'s> {
     pub case: &'s Case,
+    /// The row's name, with its rate unless several rows all have the same.
+    pub title: String,
     /// The row's description, or else its name in quotes.
     pub label: String,
     /// The index of the row with which it is compared.
@@ -33,6 +35,18 @@ impl RowResult<'_> {
     pub fn metric(&self) -> Metric {
         Metric::of_workload(&self.case.workload).first().copied().unwrap_or(Metric::Throughput)
     }
+
+    /// Says that the row has not kept its rate, or is conclusively worse than its baseline.
+    pub fn regression(&self, all: &[Self]) -> Option<String> {
+        if self.is_overloaded {
+            return Some(format!("the server did not keep up with {}", self.label));
+        }
+        let comparison = self.comparison.as_ref()?;
+        let worse = std::iter::once(&comparison.primary)
+            .chain(&comparison.secondary)
+            .find(|it| it.is_regression())?;
+        Some(format!("{} has {} of {}", self.label, worse.phrase(), all[self.baseline?].label))
+    }
 }
 
 /// All rows in the order of the plan, then any other cases that have trials, as in `report`.
@@ -44,6 +58,8 @@ pub fn results<'s>(run: &RunResults<'s>, descriptions: &Descriptions) -> Vec<Row
             all.push(case);
         }
     }
+    let has_one_rate =
+        all.len() > 1 && all.iter().all(|case| case.workload.rate() == all[0].workload.rate());
     let result = |case: &&'s Case| {
         let pair =
             plan.pairs.iter().find(|(row, ..)| row == *case).map(|(row, baseline, metric)| {
@@ -52,13 +68,15 @@ pub fn results<'s>(run: &RunResults<'s>, descriptions: &Descriptions) -> Vec<Row
         // A short trial slows down and recovers by chance.
         let slows = |row: &TrialRow| row.seconds >= SLOWS_WITHIN_S && row.is_slowing_down();
         let has_namesakes = all.iter().filter(|other| other.name == case.name).count() > 1;
+        let title = if has_one_rate { case.name.clone() } else { case.title() };
         let label = match (descriptions.get(&case.name), case.workload.rate()) {
             (Some(text), Some(rate)) if has_namesakes => format!("{text} at {rate}/s"),
             (Some(text), _) => text.clone(),
-            (None, _) => format!("'{}'", case.title()),
+            (None, _) => format!("'{title}'"),
         };
         RowResult {
             case,
+            title,
             label,
             baseline: pair.and_then(|pair| all.iter().position(|other| *other == pair.baseline)),
             comparison: pair.and_then(|pair| compare(pair, trials)),

@@ -1,14 +1,18 @@
 //! Writes batches whose values begin with a stamp, and reads a stamp back.
 
 use std::io;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringlog_engine::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::format::{codec, varint};
 
-use crate::load::batches::now_ms;
-
 pub const STAMP_BYTES: usize = 16;
+
+pub fn now_ms() -> i64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+}
 
 #[derive(Copy, Clone)]
 pub(super) struct Stamp {

@@ -1,28 +1,26 @@
 //! Defines the commands of the benchmark. Their flags are defined in the modules that use them.
 
-use std::ffi::OsString;
-use std::path::Path;
+mod arguments;
 
-use clap::parser::ValueSource;
-use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use ringlog::cli::help::{Group, grouped};
-use ringlog::cli::usage;
+
+pub use arguments::parse;
 
 use crate::ceiling::tokio::TokioServerArgs;
-use crate::commands::ceiling::CeilingArgs;
 use crate::commands::compare::CompareArgs;
 use crate::commands::flush::FlushArgs;
 use crate::commands::hotcold::HotColdArgs;
 use crate::commands::quick::QuickArgs;
 use crate::commands::receive::ReceiveArgs;
 use crate::commands::report::ReportArgs;
-use crate::commands::run::{LoadArgs, RunArgs};
+use crate::commands::run::RunArgs;
 use crate::commands::selfcheck::SelfcheckArgs;
 use crate::commands::serve::ChildServerArgs;
+use crate::commands::single::LoadArgs;
 use crate::commands::soak::SoakArgs;
 use crate::commands::validation::ValidationArgs;
 use crate::harness::workload;
-use crate::server::target::SplitFlags;
 
 #[derive(Parser)]
 #[command(name = "ringlog-bench", version, args_override_self = true)]
@@ -72,7 +70,9 @@ pub enum Command {
                             both.")]
     Run(Box<RunArgs>),
     /// Append records at a given rate (open loop), or as many as the server takes (closed loop)
-    #[command(after_help = "Examples:\n  ringlog-bench produce --rate 50000 --record 100-2000\n  \
+    #[command(after_help = "Examples:\n  ringlog-bench produce --rate 50k --record 100-2000\n  \
+                            ringlog-bench produce --rate 20MB/s --linger 0,5ms --flags \
+                            \"--io buffered,direct\"\n  \
                             ringlog-bench produce --server db1:7440 --topic-config \
                             flush.policy=group --seconds 60")]
     Produce(Box<LoadArgs<workload::ProduceWorkload>>),
@@ -98,7 +98,7 @@ pub enum Command {
     /// if it is installed
     #[command(after_help = "Examples:\n  ringlog-bench ceiling --record 100\n  ringlog-bench \
                             ceiling --batch 63 --connections 1 --window 16")]
-    Ceiling(Box<LoadArgs<CeilingArgs>>),
+    Ceiling(Box<LoadArgs<workload::Load>>),
     /// Measure the smallest difference that the benchmark can detect on this machine
     #[command(after_help = "Examples:\n  ringlog-bench selfcheck")]
     Selfcheck(SelfcheckArgs),
@@ -141,8 +141,7 @@ const GROUPS: &[Group] = &[
 ];
 
 /// The headings below which a command's help lists its less common flags.
-const HEADINGS: [(&str, &str); 4] = [
-    ("Records", "key payload-file events compressible codec poisson"),
+const HEADINGS: [(&str, &str); 3] = [
     ("Server", "flags server kafka binary topic-config pid engine shards clients"),
     ("TLS and login", "tls tls-ca client-cert client-key user password-file logins"),
     ("Method and output", "rounds seed warm-up verbose keep"),
@@ -161,34 +160,6 @@ pub fn command_line() -> clap::Command {
         }
     };
     grouped(BenchCli::command().mut_subcommands(|command| command.mut_args(sort)), GROUPS)
-}
-
-/// Parses this process's arguments. The defaults of `--partitions` and `--connections` grow with
-/// `--shards` and `--dir`, because a shard or a drive without a partition has nothing to do. A
-/// `--data-dir` in `--flags` counts as a `--dir`.
-pub fn matches() -> ArgMatches {
-    let matches = usage::parse(command_line(), &[]);
-    let Some((_, flags)) = matches.subcommand() else { return matches };
-    let number = |name| flags.try_get_one::<u32>(name).ok().flatten().copied();
-    let given: Vec<&Path> =
-        flags.try_get_raw("dir").ok().flatten().into_iter().flatten().map(Path::new).collect();
-    let server_flags = flags.try_get_one::<String>("flags").ok().flatten();
-    let mut added = server_flags.map(|it| SplitFlags::of(it).data_dirs).unwrap_or_default();
-    added.retain(|dir| !given.contains(dir));
-    let dirs = (given.len() + added.len()).max(1) as u32;
-    let wanted = number("shards").unwrap_or(1).next_multiple_of(dirs);
-    // The server of `--tokio-uring` has only one partition.
-    let wanted =
-        if flags.try_get_one("tokio_uring").ok() == Some(Some(&true)) { 1 } else { wanted };
-    let raised = ["partitions", "connections"].into_iter().filter(|name| {
-        number(name).is_some_and(|usual| usual < wanted)
-            && flags.value_source(name) == Some(ValueSource::DefaultValue)
-    });
-    let raised = raised.map(|name| format!("--{name}={wanted}").into());
-    let mut args: Vec<OsString> = std::env::args_os().chain(raised).collect();
-    // They follow the command's name, so that they come first here as they do for the server.
-    args.splice(2..2, added.iter().map(|dir| format!("--dir={}", dir.display()).into()));
-    command_line().get_matches_from(args)
 }
 
 #[cfg(test)]

@@ -91,7 +91,7 @@ fn details(row: &RowResult<'_>, trials: TrialSet<'_>) -> String {
     if let Some(ms) = trials.median(case, |row| Some(row.restart?.first_fetch_ms)) {
         return format!("the first fetch is answered after {} ms.", precise(ms));
     }
-    let records = trials.median(case, |row| Some(row.accepted.records_per_s)).unwrap_or(0.0);
+    let records = trials.median(case, |row| Some(row.sustained().records_per_s)).unwrap_or(0.0);
     let mut parts = vec![format!("{} records/s", precise(records))];
     for metric in [Metric::P50, Metric::P99].into_iter().filter(|it| *it != row.metric()) {
         let ms = value(trials, case, metric);
