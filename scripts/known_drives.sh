@@ -4,8 +4,8 @@
 #
 # Needs: root, /dev/fuse, loop devices, 8 GiB of free memory, and cargo build --release --workspace
 # Usage: scripts/known_drives.sh [CHECK]...
-#   CHECK  is slow-sync, low-bandwidth, small-cache, journal, soak, quick or hotcold (default: all,
-#          which takes about 25 minutes)
+#   CHECK  is slow-sync, low-bandwidth, small-cache, journal, soak, quick, new-blocks, hotcold or
+#          replay (default: all, which takes about 35 minutes)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/skip.sh

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 SIZE = 6 << 30
+BLOCK_BYTES = 4096
 REQUEST_BYTES_MAX = 1 << 20
 # The drive may make up for this many seconds in which the program did not get the CPU.
 CREDIT_S = 0.02
@@ -28,6 +29,7 @@ CREDIT_S = 0.02
 IN_HEADER = struct.Struct("<IIQ24x")
 OUT_HEADER = struct.Struct("<IiQ")
 READ_OR_WRITE_IN = struct.Struct("<8xQI20x")
+FALLOCATE_IN = struct.Struct("<8xQQ")
 # These flags of INIT are ASYNC_READ, BIG_WRITES, ASYNC_DIO and MAX_PAGES.
 INIT_FLAGS = 1 << 0 | 1 << 5 | 1 << 15 | 1 << 22
 FOPEN_DIRECT_IO = 1
@@ -47,6 +49,7 @@ class Opcode(IntEnum):
     INTERRUPT = 36
     DESTROY = 38
     BATCH_FORGET = 42
+    FALLOCATE = 43
 
 
 @dataclass(frozen=True)
@@ -59,12 +62,20 @@ class Drive:
     cache_mb_per_s: float = 0
     # As on a cloud disk, a read or a write takes at least 1 / ops_per_s seconds.
     ops_per_s: float = math.inf
+    # As on a thin volume, the first write to a block may be slower than later ones. A discard
+    # makes the block new again.
+    new_mb_per_s: float = math.inf
+
+    @property
+    def is_thin(self) -> bool:
+        return math.isfinite(self.new_mb_per_s)
 
 
 class Device:
     def __init__(self, drive: Drive) -> None:
         self.drive = drive
         self.blocks = mmap.mmap(-1, SIZE, mmap.MAP_PRIVATE)
+        self.is_written = bytearray(SIZE // BLOCK_BYTES)
         self.is_limited = False
         self.written = 0
         self.busy_until = 0.0
@@ -83,7 +94,16 @@ class Device:
         self.written += len(data) * self.is_limited
         is_cached = self.written < self.drive.cache_gb * 1e9
         mb_per_s = self.drive.cache_mb_per_s if is_cached else self.drive.write_mb_per_s
-        self.transfer(len(data), mb_per_s)
+        first, end = pos // BLOCK_BYTES, math.ceil((pos + len(data)) / BLOCK_BYTES)
+        new = self.is_written.count(0, first, end) / (end - first)
+        self.is_written[first:end] = b"\1" * (end - first)
+        new_mb_per_s = min(mb_per_s, self.drive.new_mb_per_s)
+        self.transfer(len(data), 1 / (new / new_mb_per_s + (1 - new) / mb_per_s))
+
+    def discard(self, pos: int, length: int) -> None:
+        self.blocks.madvise(mmap.MADV_DONTNEED, pos, length)
+        first, count = pos // BLOCK_BYTES, length // BLOCK_BYTES
+        self.is_written[first : first + count] = bytes(count)
 
     def reply(self, opcode: int, body: memoryview) -> bytes | None:
         """Returns None for a request that is not supported."""
@@ -96,6 +116,9 @@ class Device:
                 pos, length = READ_OR_WRITE_IN.unpack_from(body)
                 self.write(pos, body[READ_OR_WRITE_IN.size :][:length])
                 return struct.pack("<I4x", length)
+            case Opcode.FALLOCATE if self.drive.is_thin:
+                self.discard(*FALLOCATE_IN.unpack_from(body))
+                return b""
             case Opcode.FSYNC if self.drive.sync_ms:
                 self.occupy(self.drive.sync_ms / 1e3, credit_s=0)
                 return b""

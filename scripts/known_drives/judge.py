@@ -20,10 +20,13 @@ TOLERANCE = 0.15
 BATCH_BYTES = 1094
 # The memory of the benchmark and its servers, which the page cache cannot have.
 PROCESS_BYTES = 64 << 20
+# On the drive of that check, a reader at full speed breaks this limit.
+REPLAY_P99 = "30ms"
 
 SLOW_SYNC = Drive(write_mb_per_s=30, sync_ms=10)
 LOW_BANDWIDTH = Drive(write_mb_per_s=30)
 SMALL_CACHE = Drive(write_mb_per_s=30, cache_gb=2, cache_mb_per_s=120)
+SLOW_NEW_BLOCKS = Drive(write_mb_per_s=90, new_mb_per_s=30)
 
 failures: list[str] = []
 
@@ -50,7 +53,7 @@ def mounted(drive: Drive) -> Iterator[Path]:
         undo.callback(run, "losetup", "--detach", device)
         # ext4's own journal would add syncs and writes that no simple truth includes.
         run("mkfs.ext4", "-q", "-O", "^has_journal", "-E", "nodiscard,lazy_itable_init=0", device)
-        run("mount", device, directory)
+        run("mount", "-o", "discard" if drive.is_thin else "nodiscard", device, directory)
         undo.callback(run, "umount", directory)
         server.send_signal(signal.SIGUSR1)
         yield directory
@@ -104,14 +107,14 @@ def check_flush(drive: Drive) -> None:
         result = bench(directory, "flush", *load, "--budget", "140s")
         once = drive.write_mb_per_s * 1e6 / BATCH_BYTES
         # The large writes of one partition bypass the journal, so each byte is written once.
-        for row in ("group (fdatasync)", "group (journal)", "interval:10ms", "os"):
-            case = row.removesuffix(" (fdatasync)")
-            compare(result, row, "max rec/s", once * (1 - share_of_syncs(result, case, drive)))
-        compare(result, "dsync", "max rec/s", once, is_bound=True)
+        for row in ("group", "group (journal)", "interval:10ms", "os"):
+            compare(result, row, "max rec/s", once * (1 - share_of_syncs(result, row, drive)))
+        for row in ("group (direct)", "dsync (direct)"):
+            compare(result, row, "max rec/s", once, is_bound=True)
         if drive.sync_ms:
             compare(result, "each", "max rec/s", 1e3 / drive.sync_ms)
         else:
-            compare(result, "drive alone", "max rec/s", drive.write_mb_per_s * 1e6 / 1024)
+            compare(result, "drive alone", "max rec/s", once)
         answer = result["details"]["answer"]
         judge(answer["text"], answer["policy"] == "group")
         for advised in (it for it in answer["candidates"] if it["flags"] == answer["flags"]):
@@ -134,14 +137,18 @@ def check_soak() -> None:
         compare(result, "whole run", "throughput", SMALL_CACHE.write_mb_per_s)
 
 
-def check_quick() -> None:
-    with mounted(LOW_BANDWIDTH) as directory:
+def check_quick(drive: Drive) -> None:
+    """A log and its ceiling both write new blocks."""
+    truth = min(drive.write_mb_per_s, drive.new_mb_per_s)
+    with mounted(drive) as directory:
         rows = "peak durable,peak direct,peak os,peak cold,drive write,drive read"
         result = bench(directory, "quick", "--rows", rows, "--passes", "3")
         for row in ("durable throughput", "with --io direct", "not durable (os)"):
-            compare(result, row, "throughput", LOW_BANDWIDTH.write_mb_per_s)
-        compare(result, "durable throughput", "ceiling", LOW_BANDWIDTH.write_mb_per_s)
-        compare(result, "cold reads", "throughput", LOW_BANDWIDTH.read_mb_per_s)
+            compare(result, row, "throughput", truth)
+        compare(result, "durable throughput", "ceiling", truth)
+        limit = result["details"]["peaks"][0]["limited_by"]
+        judge(f"durable appends are limited by: {limit}", limit == "drive")
+        compare(result, "cold reads", "throughput", drive.read_mb_per_s)
 
 
 @contextmanager
@@ -168,14 +175,37 @@ def check_hotcold() -> None:
         compare(result, "hot", "largest lag", (limit - PROCESS_BYTES) / 1e9, is_bound=is_cut)
 
 
+def check_replay() -> None:
+    """A soak that replays a backlog at the advised rate keeps the p99, and takes the said time."""
+    load = ["--rate", "4MB/s", "--batch", "4", "--connections", "1", "--p99", REPLAY_P99]
+    with mounted(Drive(write_mb_per_s=120)) as directory:
+        result = bench(directory, "hotcold", *load, "--log", "256MiB", "--budget", "180s")
+        replay, hour_s = result["details"]["replay"], result["details"]["catch_up_s_per_hour"]
+        judge(result["answer"].split(". ")[0], bool(replay and replay["is_paced"] and hour_s))
+    if not hour_s:
+        return
+    with mounted(Drive(write_mb_per_s=120)) as directory:
+        pace = ["--backlog", "240MB", "--pace", f"{replay['mb_per_s']:.1f}MB/s"]
+        soak = bench(directory, "soak", *load, *pace, "--duration", "5s")
+        judge(soak["answer"].split(". ")[0], soak["answer"].startswith("Sustained"))
+        compare(soak, "backlog drains", "out", replay["mb_per_s"])
+        phases = soak["rows"][0]["row"]["timeline"]["phases"]
+        took = next(it["seconds"] for it in phases if it["phase"] == "backlog-drains")
+        # The backlog has a minute of the load.
+        said = hour_s / 60
+        judge(f"the replay took {took:.1f} s of {said:.1f}", abs(took / said - 1) <= TOLERANCE)
+
+
 CHECKS: dict[str, Callable[[], None]] = {
     "slow-sync": lambda: check_flush(SLOW_SYNC),
     "low-bandwidth": lambda: check_flush(LOW_BANDWIDTH),
     "small-cache": lambda: check_flush(SMALL_CACHE),
     "journal": check_journal,
     "soak": check_soak,
-    "quick": check_quick,
+    "quick": lambda: check_quick(LOW_BANDWIDTH),
+    "new-blocks": lambda: check_quick(SLOW_NEW_BLOCKS),
     "hotcold": check_hotcold,
+    "replay": check_replay,
 }
 
 if __name__ == "__main__":
