@@ -3,6 +3,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::ops::Range;
 use std::sync::Arc;
 
 use ringlog_engine::format::batch;
@@ -63,8 +64,8 @@ struct Conn {
     /// the socket, as edge-triggered epoll requires.
     inbox: Vec<u8>,
     filled: usize,
-    /// All frames of a trial have this length.
-    frame_len: usize,
+    /// The complete frames in the inbox.
+    frames: Vec<Range<usize>>,
     closed: bool,
 }
 
@@ -88,8 +89,7 @@ impl<'a> EventLoop<'a> {
         for token in 0..shape.connections {
             let (stream, _) = listener.accept()?;
             sys::set_up_connection(&stream)?;
-            let frame_len = frames.frame_len;
-            let mut capacity = frame_len;
+            let mut capacity = frames.frame_len;
             if shape.connections > 1 {
                 stream.set_nonblocking(true)?;
                 epoll.add(&stream, token)?;
@@ -99,7 +99,7 @@ impl<'a> EventLoop<'a> {
                 stream,
                 inbox: vec![0; capacity],
                 filled: 0,
-                frame_len,
+                frames: Vec::new(),
                 closed: false,
             });
         }
@@ -126,9 +126,10 @@ impl<'a> EventLoop<'a> {
     fn serve_one(&mut self) -> io::Result<()> {
         loop {
             let conn = &mut self.conns[0];
-            match conn.stream.read_exact(&mut conn.inbox) {
-                Ok(()) => conn.filled = conn.frame_len,
-                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
+            match conn.stream.read(&mut conn.inbox[conn.filled..]) {
+                Ok(0) => return Ok(()),
+                Ok(n) => conn.filled += n,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
             self.serve_frames(&[0])?;
@@ -138,6 +139,7 @@ impl<'a> EventLoop<'a> {
     /// Checks, writes, syncs if required, and acks the complete frames of these connections.
     fn serve_frames(&mut self, tokens: &[usize]) -> io::Result<()> {
         let Self { conns, store, ack_after, .. } = self;
+        tokens.iter().try_for_each(|&token| conns[token].find_frames())?;
         if ack_after.one_by_one() {
             for &token in tokens {
                 for number in 0..conns[token].whole() {
@@ -190,17 +192,26 @@ impl Conn {
         Ok(())
     }
 
+    fn find_frames(&mut self) -> io::Result<()> {
+        let mut start = 0;
+        while let Some(len) = frame_len(&self.inbox[start..self.filled])? {
+            self.frames.push(start..start + len);
+            start += len;
+        }
+        Ok(())
+    }
+
     fn whole(&self) -> usize {
-        self.filled / self.frame_len
+        self.frames.len()
     }
 
     fn frame(&self, number: usize) -> &[u8] {
-        &self.inbox[number * self.frame_len..][..self.frame_len]
+        &self.inbox[self.frames[number].clone()]
     }
 
     /// Sends the acks. They are far smaller than a socket buffer, so one that does not fit is an
     /// error.
-    fn ack(&mut self, frames: std::ops::Range<usize>) -> io::Result<()> {
+    fn ack(&mut self, frames: Range<usize>) -> io::Result<()> {
         match frames.len() {
             0 => Ok(()),
             1 => self.stream.write_all(&wire::bare_ack(self.frame(frames.start))),
@@ -214,10 +225,20 @@ impl Conn {
 
     /// Removes the complete frames from the buffer, and keeps a partial one.
     fn discard_complete(&mut self) {
-        let whole = self.whole() * self.frame_len;
+        let whole = self.frames.drain(..).next_back().map_or(0, |last| last.end);
         self.inbox.copy_within(whole..self.filled, 0);
         self.filled -= whole;
     }
+}
+
+/// The length of the frame at the start of `bytes`; `None` until it has arrived completely.
+pub fn frame_len(bytes: &[u8]) -> io::Result<Option<usize>> {
+    let Some(raw) = bytes.first_chunk::<4>() else { return Ok(None) };
+    let len = (u32::from_be_bytes(*raw) as usize).saturating_add(4);
+    if !(BATCH_AT..=wire::RESPONSE_LEN_MAX).contains(&len) {
+        return Err(io::Error::other(format!("a frame of {len} bytes")));
+    }
+    Ok((bytes.len() >= len).then_some(len))
 }
 
 pub fn check(bytes: &[u8]) -> io::Result<()> {

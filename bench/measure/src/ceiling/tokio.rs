@@ -10,8 +10,8 @@ use tokio::sync::Notify;
 use tokio_uring::fs::File;
 use tokio_uring::net::{TcpListener, TcpStream};
 
-use super::produce::check;
-use crate::load::wire::{self, BATCH_AT, HEAD_LEN};
+use super::produce::{check, frame_len};
+use crate::load::wire::{self, BATCH_AT};
 use crate::sys;
 
 const READ_BYTES: usize = 256 << 10;
@@ -126,14 +126,4 @@ async fn connection(stream: TcpStream, log: &Log) -> io::Result<()> {
             stream.write_all(acks).await.0?;
         }
     }
-}
-
-/// The length of the frame at the start of `bytes`; `None` until it has arrived completely.
-fn frame_len(bytes: &[u8]) -> io::Result<Option<usize>> {
-    let Some(raw) = bytes.first_chunk::<4>() else { return Ok(None) };
-    let len = (u32::from_be_bytes(*raw) as usize).saturating_add(4);
-    if !(BATCH_AT.max(HEAD_LEN)..=wire::RESPONSE_LEN_MAX).contains(&len) {
-        return Err(io::Error::other(format!("a frame of {len} bytes")));
-    }
-    Ok((bytes.len() >= len).then_some(len))
 }
