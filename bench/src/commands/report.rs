@@ -8,13 +8,14 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::workloads::SUSTAINED;
 use super::{Experiment, RunResults, checked, question};
 use crate::output::result_dir::{
     PAGE, has_trials, is_result, read_summary, read_trials, write_charts, write_page,
 };
 use crate::output::summary::RunSummary;
 use crate::output::{print, terminal};
-use crate::report::data::{DataPoint, DataTable, Estimate};
+use crate::report::data::{DataPoint, Estimate};
 use crate::report::ratio::{P99_TOLERANCE, TOLERANCE};
 use crate::report::{ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow};
 use crate::text::{at_path, factor, rounded};
@@ -53,7 +54,7 @@ pub fn main(flags: &ReportArgs) -> Result<ExitCode, String> {
     let names = names(&flags.dirs);
     let (mut report, differences) = (join_reports(&names, &runs), differences(&runs));
     let reports = Vec::from_iter(runs.iter().map(|(summary, trials)| build(summary, trials)));
-    let missed = if flags.check { regression(&reports[0].data, &reports[1].data)? } else { None };
+    let missed = if flags.check { regression(&reports[0], &reports[1])? } else { None };
     let (summary, trials) = side_by_side(&names, runs);
     report.sentences.insert(0, Sentence::new("Different runs, at different times", DIFFERENT));
     report
@@ -69,7 +70,12 @@ pub fn main(flags: &ReportArgs) -> Result<ExitCode, String> {
 
 /// Finds the value that has become worse by most, if that is more than runs at different times
 /// differ by chance.
-fn regression(old: &DataTable, new: &DataTable) -> Result<Option<String>, String> {
+fn regression(old: &RunReport, new: &RunReport) -> Result<Option<String>, String> {
+    let is_sustained = |it: &RunReport| it.sentences.first().is_some_and(|it| it.lead == SUSTAINED);
+    if is_sustained(old) && !is_sustained(new) {
+        return Ok(Some("only the baseline has sustained its load".into()));
+    }
+    let (old, new) = (&old.data, &new.data);
     let pairs = new.0.iter().filter_map(|it| {
         let same =
             old.0.iter().find(|other| other.subject == it.subject && other.metric == it.metric)?;
@@ -94,7 +100,8 @@ fn regression(old: &DataTable, new: &DataTable) -> Result<Option<String>, String
         Some((gap / tolerance, it, new.value / old.value))
     });
     let worst = pairs.filter(|it| !it.0.is_nan()).max_by(|a, b| a.0.total_cmp(&b.0));
-    let (excess, point, times) = worst.ok_or("--check: the two results have no row in common")?;
+    let (excess, point, times) =
+        worst.ok_or("--check: the two results have no row in common; give both the same load")?;
     Ok((excess > 1.0).then(|| format!("'{}' is {} its baseline", point.name(), factor(times))))
 }
 

@@ -19,6 +19,7 @@ pub const TOLERANCE: f64 = 1.15;
 pub const P99_TOLERANCE: f64 = 2.0;
 const BUDGET_MAX_S: f64 = 7200.0;
 
+pub const TOO_FEW_TO_CHECK: &str = "it needs three trials of each row, so raise --budget";
 /// Stands in place of a confidence interval that is too wide to say anything.
 pub const TOO_NOISY: &str =
     "too noisy for a confidence interval: use a quieter machine or a longer run";
@@ -97,8 +98,13 @@ impl Ratio {
         matches!(self.certainty(), Certainty::Sure | Certainty::NoDifference)
     }
 
+    /// True if there are enough trials for a confidence interval.
+    pub fn can_be_checked(&self) -> bool {
+        self.blocks.blocks >= RATIOS_MIN
+    }
+
     /// True if the row is conclusively worse, and by more than two runs of one build differ.
-    pub fn is_regression(&self) -> bool {
+    fn is_regression(&self) -> bool {
         let tolerance = if self.metric == Metric::P99 { P99_TOLERANCE } else { TOLERANCE };
         self.certainty() == Certainty::Sure
             && !self.is_better()
@@ -175,6 +181,15 @@ impl Comparison {
     pub fn of(ratios: impl IntoIterator<Item = Ratio>) -> Option<Self> {
         let mut ratios = ratios.into_iter();
         Some(Self { primary: ratios.next()?, secondary: ratios.collect() })
+    }
+
+    /// Says why the row fails `--check`. A check that could not have failed is no pass.
+    pub fn regression(&self, row: &str, baseline: &str) -> Option<String> {
+        let mut all = std::iter::once(&self.primary).chain(&self.secondary);
+        match all.clone().find(|it| it.is_regression()) {
+            Some(worse) => Some(format!("{row} has {} of {baseline}", worse.phrase())),
+            None => (!all.any(Ratio::can_be_checked)).then(|| TOO_FEW_TO_CHECK.into()),
+        }
     }
 
     /// The same without its inconclusive ratios; `None` if the primary one is among them.

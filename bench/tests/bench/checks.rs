@@ -40,6 +40,12 @@ fn a_comparison_fails_only_if_its_second_side_is_the_slow_one() {
 }
 
 #[test]
+fn a_check_with_too_few_trials_to_fail_does_not_pass() {
+    let line = "compare --flush=os --flush=os --rate 50 --rounds 2 --seconds 0.3 --check";
+    assert_fails(folder().path(), line, "raise --budget");
+}
+
+#[test]
 fn a_missed_target_of_a_question_fails_the_check() {
     let dir = folder();
     let question = "question = '?'\nseconds = 0.1\nrounds = 4\n\

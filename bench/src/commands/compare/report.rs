@@ -103,10 +103,8 @@ fn regression(
     if is_overloaded(trials, &other.paced) {
         return Some(format!("'{}' does not keep up with the rate", other.name));
     }
-    let mut ratios =
-        comparison.into_iter().flat_map(|it| [&it.primary].into_iter().chain(&it.secondary));
-    let worse = ratios.find(|it| it.is_regression())?;
-    Some(format!("'{}' has {} of '{}'", other.name, worse.phrase(), one.name))
+    let Some(comparison) = comparison else { return Some("nothing was compared".into()) };
+    comparison.regression(&format!("'{}'", other.name), &format!("'{}'", one.name))
 }
 
 /// The headline, the metrics that it leaves out, and the confidence interval of its first ratio.

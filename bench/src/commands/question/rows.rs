@@ -41,11 +41,7 @@ impl RowResult<'_> {
         if self.is_overloaded {
             return Some(format!("the server did not keep up with {}", self.label));
         }
-        let comparison = self.comparison.as_ref()?;
-        let worse = std::iter::once(&comparison.primary)
-            .chain(&comparison.secondary)
-            .find(|it| it.is_regression())?;
-        Some(format!("{} has {} of {}", self.label, worse.phrase(), all[self.baseline?].label))
+        self.comparison.as_ref()?.regression(&self.label, &all[self.baseline?].label)
     }
 }
 

@@ -6,9 +6,8 @@ use serde_json::json;
 use crate::commands::values::{METHOD, RowPair, cell, is_overloaded, missing, undecided};
 use crate::commands::{CommandOutput, RunResults};
 use crate::harness::workload::{Case, Workload};
-use crate::report::ratio::{Ratio, unit};
+use crate::report::ratio::{Ratio, TOO_FEW_TO_CHECK, unit};
 use crate::report::{ReportTable, RunReport, Sentence, TableCell, TableColumn, TableRow};
-use crate::stats::ratio::RATIOS_MIN;
 use crate::text::{factor, precise};
 use crate::trials::metric::Metric;
 use crate::trials::scheduler::TrialPlan;
@@ -51,7 +50,7 @@ impl CostRatio {
         let meets = |times: f64| {
             if self.metric.less_is_better() { times <= target } else { times >= target }
         };
-        let range = ratio.blocks.range.filter(|_| ratio.blocks.blocks >= RATIOS_MIN);
+        let range = ratio.blocks.range.filter(|_| ratio.can_be_checked());
         Some(match range.map(|range| [range.low, times, range.high].map(meets)) {
             Some([false, false, false]) => "missed",
             Some([true, true, true]) if !lacks_logins => "met",
@@ -64,6 +63,13 @@ fn commits_per_s(case: &Case, trials: TrialSet<'_>) -> Option<f64> {
     let Workload::Produce(row) = &case.workload else { return None };
     row.transactions.filter(|load| load.commits)?;
     trials.median(case, |row| Some(row.requests as f64 / row.seconds))
+}
+
+fn table(entries: Vec<TableRow>) -> ReportTable {
+    let columns = [("with", true), ("without", true), ("ratio", false), ("target", false)];
+    let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
+    let title = "Ratios and their targets".into();
+    ReportTable { title, of: "load".into(), columns: columns.into(), entries }
 }
 
 pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> CommandOutput {
@@ -83,6 +89,8 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
         let verdict = cost.verdict(row, &ratio, trials);
         if verdict == Some("missed") {
             missed = Some(format!("{} has missed its target", cost.name));
+        } else if verdict.is_some() && !ratio.can_be_checked() {
+            missed = missed.or(Some(TOO_FEW_TO_CHECK.into()));
         }
         let commits = commits_per_s(row, trials);
         let logins = trials.median(row, |row| row.logins_per_s);
@@ -111,20 +119,12 @@ pub fn output(ratios: &[CostRatio], legend: &str, run: &RunResults<'_>) -> Comma
     }
     sentences.extend(sentences.is_empty().then(undecided));
     sentences.extend(missing(trials, plan.cases.iter().map(|it| &it.case)));
-    let columns = [("with", true), ("without", true), ("ratio", false), ("target", false)];
-    let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
-    let table = ReportTable {
-        title: "Ratios and their targets".into(),
-        of: "load".into(),
-        columns: columns.into(),
-        entries,
-    };
     let asked = format!("{} {legend}", run.experiment.question);
     let report = RunReport {
         asked,
         sentences,
         notes,
-        table,
+        table: table(entries),
         method: vec![METHOD.into()],
         ..RunReport::default()
     };

@@ -27,6 +27,7 @@ pub use execute::define;
 pub use execute::execute;
 pub use file::{BUILT_IN, is_workload};
 pub use long_run::{LongRun, shards};
+pub use verdict::SUSTAINED;
 
 // The structs below have no doc comments, because clap would show those as the commands' help.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
