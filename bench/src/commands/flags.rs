@@ -94,8 +94,9 @@ impl LimitArgs {
 
 #[derive(Args, Clone, Debug, Default)]
 pub struct TimeArgs {
-    /// Time for the run; it ends earlier once it is decided, and later only if one trial of each
-    /// case does not fit [default: 60s; 5min for flush and hotcold; 120s for tls and transactions]
+    /// Time for the run; it ends earlier once it is decided, and later if one trial of each case
+    /// does not fit, or if flush repeats disturbed ones [default: 60s; 5min for flush and hotcold;
+    /// 120s for tls and transactions]
     #[arg(long, value_parser = parse_budget, value_name = "TIME")]
     pub budget: Option<f64>,
     /// Number of trials for everything that is compared, instead of a budget

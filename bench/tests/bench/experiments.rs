@@ -134,6 +134,7 @@ fn flush_prints_a_table_and_refuses_wrong_arms() {
     let table = String::from_utf8(run(&["--poisson", "--verbose"]).stdout).unwrap();
     let answer = table.split("To use it").flat_map(|it| it.split("Which flush")).next().unwrap();
     assert!(answer.lines().all(|line| line.chars().count() <= 80), "{answer}");
+    let answer = answer.replace("\n  ", " ");
     assert!(answer.contains("max rec/s") && answer.contains("--record 100 --batch 4"), "{table}");
     assert!(stderr(&run(&["--arm", "x=--io direct"])).contains("--flush"));
     assert!(stderr(&run(&["--also", "--sing"])).contains("--sing"));

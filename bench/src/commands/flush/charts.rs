@@ -169,7 +169,7 @@ impl Painter<'_> {
         let bar = |it: &&PolicyResult| times(it).map(|times| self.bar(it, times, rounded(times)));
         Some(BarChart {
             title: format!(
-                "'{}' writes {} bytes to the drive for each byte of records",
+                "'{}' writes {} bytes to the drive for each stored byte",
                 self.subject.policy.label(),
                 rounded(times(self.subject)?)
             ),
@@ -177,7 +177,7 @@ impl Painter<'_> {
                    zero-fill preallocation writes zeros first (--prealloc none turns that off)."
                 .into(),
             of: "policy".into(),
-            unit: "bytes written to the drive for each byte of records".into(),
+            unit: "bytes written to the drive for each stored byte".into(),
             bars: ascending(self.candidates.iter().filter_map(bar)),
         })
     }

@@ -98,7 +98,7 @@ pub struct PolicyResult {
     pub write_amplification: Option<f64>,
     /// The bytes per second that the drives wrote.
     pub drive_bytes_per_s: Option<f64>,
-    /// The same for each byte of keys and values.
+    /// The same for each byte of keys and values, in the steps, which all policies have.
     pub wear: Option<f64>,
     /// The most records that were seen written and not yet durable, where acks don't wait for that.
     pub exposed_records: Option<f64>,
@@ -295,6 +295,7 @@ impl PolicyResult {
         let rows = || trials.iter().map(|trial| &trial.row);
         let median =
             |of: fn(&TrialRow) -> Option<f64>| Some(Estimate::median(rows().filter_map(of))?.value);
+        let wear = |it: &&Trial| Some(amplification(&it.row)? / it.row.record_share());
         let waits = pooled(rows().filter_map(|row| row.sync_wait.as_ref()));
         let has_waits = waits.summary().n > 0 && policy.setting() != "os";
         let last_peak = all.peak_hold.as_ref().or(all.peaks.last());
@@ -317,7 +318,7 @@ impl PolicyResult {
             sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
             write_amplification: median(amplification),
             drive_bytes_per_s: median(|row| Some(amplification(row)? * row.rate())),
-            wear: median(|row| Some(amplification(row)? / row.record_share())),
+            wear: Estimate::median(short.iter().filter_map(wear)).map(|it| it.value),
             exposed_records: rows().filter_map(exposed_records).reduce(f64::max),
             stored_mb_per_s: median(stored),
             cpu_s_per_gb: median(|row| row.cpu_s_per_gb.server),

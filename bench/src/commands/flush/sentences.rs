@@ -12,7 +12,7 @@ use crate::harness::workload::Load;
 use crate::report::Sentence;
 use crate::report::data::Estimate;
 use crate::server::target::{Loss, ServerSpec};
-use crate::text::{counted, duration, percent, rounded, rounded_apart, thousands};
+use crate::text::{counted, duration, factor, percent, rounded, rounded_apart, thousands};
 
 const SECONDS_A_DAY: f64 = 86_400.0;
 /// Two policies tie if their latencies lie within this factor, or if the ranges of those overlap.
@@ -73,14 +73,17 @@ fn other_loads(
     let part = |it: &PolicyResult| {
         let name =
             Some(it.policy.load_flags(flags)).filter(|it| !it.is_empty()).unwrap_or("your load");
-        let written = it.drive_bytes_per_s.map_or("-".into(), |bytes| rounded(bytes / 1e6));
-        let values = format!("{} / {written}", rounded(it.own.p99.value));
-        format!("{name}: {}", if it.own.keeps_up { &values } else { "overloaded" })
+        let wear = it.wear.zip(subject.wear).map_or("-".into(), |(own, of)| factor(own / of));
+        let values = format!("{} / {wear}", rounded(it.steps.p99.value));
+        format!("{name}: {}", if it.steps.keeps_up { &values } else { "overloaded" })
     };
     let own = results.candidates.iter().filter(|it| it.policy.flags == subject.policy.flags);
     let parts: Vec<String> = own.map(part).collect();
     (parts.len() > 1).then(|| {
-        Sentence::new("", format!("The p99 in ms / the drive's MB/s with {}.", parts.join("; ")))
+        Sentence::new(
+            "",
+            format!("In short steps, the p99 in ms / the wear with {}.", parts.join("; ")),
+        )
     })
 }
 

@@ -78,7 +78,8 @@ impl Decision {
         let next = next.filter(|_| best.is_paced).map_or(String::new(), |it| {
             format!(", but {} at {} MB/s", self.p99(it), rounded(it.mb_per_s))
         });
-        let hour = format!("An hour's lag ({} GB)", rounded(HOUR_S * self.load_mb_per_s / 1e3));
+        let hour =
+            format!("An hour's lag ({} GB stored)", rounded(HOUR_S * self.load_mb_per_s / 1e3));
         let takes = match self.catch_up_s() {
             Some(seconds) => format!("then takes {}", duration(seconds)),
             None => "is never made up, because the load is faster".into(),
@@ -95,7 +96,7 @@ impl Decision {
     }
 
     pub fn add_to(&self, data: &mut DataTable) {
-        for it in self.replays.iter().filter(|it| it.is_paced) {
+        for it in &self.replays {
             let parameters = vec![("replay_mb_per_s".into(), format!("{:.1}", it.mb_per_s))];
             let subject = Subject { parameters, ..Subject::new("replay", None) };
             data.add(&subject, PRODUCER_P99, Some(it.producer_p99_ms));
@@ -145,7 +146,7 @@ mod tests {
         assert_eq!(
             decide(1.0, [2.0, 8.0, 40.0]),
             "Replay at up to 120 MB/s: producers have a p99 of 8.0 ms (limit 10), but a p99 of 40 \
-             ms at 1,000 MB/s. An hour's lag (72 GB) then takes 12 min."
+             ms at 1,000 MB/s. An hour's lag (72 GB stored) then takes 12 min."
         );
         assert!(decide(1.0, [2.0, 3.0, 4.0]).starts_with("Replay at full speed, 1,000 MB/s"));
         assert!(decide(1.0, [11.0, 9.0, 40.0]).ends_with("so there is no margin."));

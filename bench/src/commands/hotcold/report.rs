@@ -343,8 +343,8 @@ impl<'a> HotColdResults<'a> {
     fn unknown_reach(&self) -> Option<Sentence> {
         let gb = available_bytes().filter(|_| self.lags.is_empty())? as f64 / 1e9;
         let text = format!(
-            "that needs the --budget and the space for a log beyond the memory. Its free {} GB \
-             would hold {}.",
+            "that needs the --budget and the space for a log beyond the memory. The free \
+             memory of {} GB would hold {}.",
             rounded(gb),
             self.as_time(gb)
         );
@@ -381,7 +381,7 @@ impl<'a> HotColdResults<'a> {
             .filter(|it| !(1.0 / SAME_SPEED..=SAME_SPEED).contains(it))?;
         Some(Sentence::new(
             format!(
-                "Beside the producers, the hot reader had {} the cold one's speed",
+                "For the latencies, the hot reader was held to {} the cold one's speed",
                 factor(times)
             ),
             "",

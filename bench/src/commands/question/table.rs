@@ -77,6 +77,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
         trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
     };
     let has_stored = per_record.is_empty()
+        && rows.len() > 1
         && rows.iter().any(|row| {
             row.case.workload.load().records.codec != "none"
                 && row.case.workload.counts_own_records()
