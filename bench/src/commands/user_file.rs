@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use toml::Table;
+
 use super::sweep::{Setting, expand};
 use crate::harness::workload::Load;
 
@@ -27,15 +29,15 @@ pub fn printable(message: String) -> String {
 /// The flags in a load file. The path of its payload file counts from its own directory.
 pub fn load(path: &Path) -> Result<Vec<Setting>, String> {
     let read = || {
-        let table = toml::from_str(&text(path)?).map_err(|error| error.to_string())?;
+        let table: Table = toml::from_str(&text(path)?).map_err(|error| error.to_string())?;
+        if let Some(name) = table.keys().find(|name| !Load::has_flag(name) || *name == "load") {
+            return Err(format!("'{name}' is no key of a load; there are {}", Load::keys()));
+        }
         let mut settings = Setting::of_table(&table)?;
         if settings.is_empty() {
             return Err("it is empty; give it flags such as rate = \"20MB/s\"".to_string());
         }
         for Setting { name, values } in &mut settings {
-            if !Load::has_flag(name) || name == "load" {
-                return Err(format!("'{name}' is no key of a load; there are {}", Load::keys()));
-            }
             for value in values.iter_mut().filter(|_| name == "payload-file") {
                 *value = path.parent().unwrap_or(path).join(&*value).display().to_string();
             }

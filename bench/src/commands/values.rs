@@ -4,7 +4,7 @@
 use std::cmp::Ordering;
 
 use crate::harness::workload::{Case, Load, Parameter, Workload};
-use crate::load::library::RECORDS_BYTES;
+use crate::load::records::PayloadFile;
 use crate::metrics::row::{Bottleneck, TrialRow};
 use crate::output::verbose::cases;
 use crate::report::data::{AMPLIFICATION, CPU_TIME, DataTable, Estimate, Quantity, Subject};
@@ -149,7 +149,7 @@ pub fn load_text(load: &Load, trials: &[&Trial]) -> String {
         text += &format!(", {} records a batch", rounded(records));
     }
     let file = load.records.payload_file.as_ref().filter(|_| has_codec);
-    match file.and_then(|file| file.caveat(RECORDS_BYTES)) {
+    match file.and_then(PayloadFile::caveat) {
         Some(caveat) => format!("{text}. Mind the payload file, because {caveat}."),
         None => text + ".",
     }

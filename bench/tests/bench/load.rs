@@ -81,8 +81,8 @@ fn an_answer_names_its_load_and_tells_stored_bytes_from_those_of_the_records() {
     for command in ["produce", "soak", "compare --flush=os --flush=group"] {
         let line = "--load loads/load.toml --rate 2k --rounds 1 --seconds 0.5 --smoke --dir .";
         let text = answer(dir.path(), &format!("{command} {line}"));
-        let load = "Load: 2,000 records/s (1.02 MB/s) of lines of events.jsonl, zstd, a linger of \
-                    20 ms, 2 producers, 1 partition; 0.0";
+        let load = "Load: 2,000 records/s (1.02 MB/s) of lines of events.jsonl (509 bytes), zstd, \
+                    a linger of 20 ms, 2 producers, 1 partition; 0.0";
         assert!(text.contains(load) && text.contains("MB/s stored, compressed "), "{text}");
     }
 }
@@ -93,6 +93,7 @@ fn a_mistake_in_a_load_file_is_named_with_the_file() {
     let utf_16 = Vec::from_iter("\u{feff}rate = 'x'".encode_utf16().flat_map(u16::to_le_bytes));
     for (bytes, why) in [
         (&b"lingre = '5ms'"[..], "'lingre' is no key of a load; there are rate, "),
+        (b"[load]\nrate = 5", "'load' is no key"),
         (b"rate = 20MB/s", "line 1"),
         (b"payload-file = 'none.jsonl'", "none.jsonl"),
         (b"partitions = []", "partitions: give"),
@@ -155,4 +156,25 @@ fn the_length_in_a_question_file_holds_with_a_budget_and_a_dry_run_starts_nothin
     assert_eq!(result["seconds"], 1.2);
     let text = answer(dir.path(), "run q.toml --dry-run --record 2KiB");
     assert!(text.contains("'a at 100/s': 2048 random bytes") && !text.contains("device"), "{text}");
+}
+
+#[test]
+fn a_load_file_leaves_a_question_the_flags_in_which_its_rows_differ() {
+    let dir = folder();
+    write_load(dir.path(), "rate = '20MB/s'\nlinger = '1ms'\npartitions = 3");
+    let text = answer(dir.path(), "run codecs --load loads/load.toml --dry-run");
+    let parts = ["(509 bytes), lz4", "(509 bytes), gzip", "3 partitions"];
+    assert!(parts.iter().all(|it| text.contains(it)), "{text}");
+}
+
+#[test]
+fn the_ceilings_take_records_of_varying_sizes() {
+    let dir = folder();
+    for connections in [1, 2] {
+        let line = format!("ceiling --record 100-2000 --connections {connections} --seconds 0.05");
+        let result = measure(dir.path(), &words(&line));
+        for trial in result["rows"].as_array().unwrap() {
+            assert!(trial["row"]["records"].as_u64() > Some(0), "{}", trial["row"]["invalid"]);
+        }
+    }
 }

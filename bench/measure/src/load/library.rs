@@ -17,7 +17,7 @@ use super::threads::on_core;
 use crate::machine::device::TestDevice;
 use crate::sys;
 
-pub const RECORDS_BYTES: usize = 4 << 20;
+const RECORDS_BYTES: usize = 4 << 20;
 /// Maximum unacked records: 4 MiB at 1 KiB each.
 const AWAITED_MAX: usize = 4 << 10;
 /// Only one record in this many is timed, so that reading the clock does not limit the load.
@@ -29,9 +29,9 @@ pub enum ProducerKind {
     /// The benchmark's own client, with prebuilt frames
     #[default]
     Frames,
-    /// The client library's blocking API, with its default settings
+    /// The client library's blocking API: one producer, which fills its own batches
     Library,
-    /// The client library's async API on tokio, with its default settings
+    /// The same with the library's async API on tokio
     LibraryTokio,
 }
 

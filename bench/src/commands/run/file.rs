@@ -11,7 +11,7 @@ use super::targets::CostRatio;
 use crate::commands::question::{Descriptions, baseline};
 use crate::commands::sweep::{self, Setting, VARIANTS_MAX};
 use crate::commands::user_file;
-use crate::harness::workload::{Case, Workload};
+use crate::harness::workload::{Case, Load, Workload};
 
 /// The first [`FOR_USERS`] are for users, and the others serve ringlog's development.
 pub const BUILT_IN: [(&str, &str); 13] = [
@@ -104,13 +104,16 @@ impl ExperimentFile {
         if !(1..=1000).contains(&rounds) || !SECONDS.contains(&form.seconds) {
             return Err(format!("{name}: rounds must be 1 to 1000, and seconds 0.05 to 3600"));
         }
+        let (kept, given): (Vec<_>, Vec<_>) = given.iter().cloned().partition(|it| form.keeps(it));
+        kept.iter().for_each(|it| note!("note       the rows of {name} keep their --{}", it.name));
         let (mut cases, mut lines, mut suffixes) = (Vec::new(), Vec::new(), Vec::new());
         let mut descriptions = Descriptions::new();
         for (number, row) in form.row.iter().enumerate() {
             let before = text.get(..row.span().start).unwrap_or_default();
             let line = 1 + before.matches('\n').count();
             let place = format!("{name}, line {line}, row {}", number + 1);
-            let more = form.cases(row.get_ref(), given).map_err(|why| format!("{place}: {why}"))?;
+            let more =
+                form.cases(row.get_ref(), &given).map_err(|why| format!("{place}: {why}"))?;
             lines.extend(more.iter().map(|_| place.clone()));
             for RowCase { case, about, suffix } in more {
                 suffixes.push(suffix);
@@ -159,6 +162,18 @@ struct RowCase {
 }
 
 impl FileFormat {
+    /// Returns true if a flag of the load would make the question pointless, because its rows
+    /// differ in it, or is one that the client library does not take.
+    fn keeps(&self, Setting { name, .. }: &Setting) -> bool {
+        let rows = || self.row.iter().map(Spanned::get_ref);
+        let has_library = rows().chain([&self.produce]).any(|it| it.contains_key("by"));
+        let differ = |one: &Table, other: &Table| {
+            one.get("work") == other.get("work") && one.get(name) != other.get(name)
+        };
+        has_library && ["rate", "linger"].contains(&name.as_str())
+            || Load::has_flag(name) && rows().any(|one| rows().any(|other| differ(one, other)))
+    }
+
     /// The cases of a row: one, or one for each combination of the values in its lists.
     fn cases(&self, row: &Table, given: &[Setting]) -> Result<Vec<RowCase>, String> {
         let text = |key: &str| row.get(key).and_then(Value::as_str);

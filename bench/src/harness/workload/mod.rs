@@ -124,7 +124,8 @@ pub struct ProduceWorkload {
     #[serde(flatten)]
     pub target: ServerSpec,
     /// The client that sends the records
-    #[arg(long, value_enum, default_value_t, conflicts_with_all = ["rate", "kafka", "tokio_uring"])]
+    #[arg(long, value_enum, default_value_t)]
+    #[arg(conflicts_with_all = ["rate", "linger", "kafka", "tokio_uring"])]
     #[serde(default, skip_serializing_if = "ProducerKind::is_default")]
     pub by: ProducerKind,
     /// New connections per second beside the load; each logs in and closes

@@ -55,24 +55,21 @@ impl PayloadFile {
         read_lines(&self.path)
     }
 
-    /// Names the values, as in "lines of events.jsonl".
+    /// Names the values, with their mean size: "lines of events.jsonl (512 bytes)".
     pub fn label(&self) -> String {
         let name = self.path.file_name().unwrap_or_default().to_string_lossy();
         match self.sizes.high as usize {
             LINE_BYTES_MAX => format!("lines of {name}, cut at {LINE_BYTES_MAX} bytes"),
-            _ => format!("lines of {name}"),
+            _ => format!("lines of {name} ({:.0} bytes)", self.mean_bytes()),
         }
     }
 
-    /// Says why these values may not compress as the user's records do, in a load that replays
-    /// `replayed_bytes` of them.
-    pub fn caveat(&self, replayed_bytes: usize) -> Option<&'static str> {
+    /// Says why these values may not compress as the user's records do.
+    pub fn caveat(&self) -> Option<&'static str> {
         if !self.is_text {
             Some("it is not text: if it is compressed, unpack it first")
         } else if self.bytes < DISTINCT_BYTES_MIN {
             Some("it repeats within a batch, and so compresses too well: give at least 64 KiB")
-        } else if self.bytes > replayed_bytes {
-            Some("the load replays only its first few MB, which may not be typical")
         } else {
             None
         }
@@ -139,9 +136,9 @@ mod tests {
         assert_eq!(file(b"a\r\nb\nc\r\n").lines().unwrap(), [b"a", b"b", b"c"]);
         fs::write(dir.path().join("malformed"), b"\xef\xbb\xbfa\n\xe4").unwrap();
         assert!(PayloadFile::read(dir.path().join("malformed")).unwrap_err().contains("line 2"));
-        let caveat = |bytes: &[u8]| file(bytes).caveat(100_000).unwrap_or("none");
+        let caveat = |bytes: &[u8]| file(bytes).caveat().unwrap_or("none");
         assert!(caveat(b"\x1f\x8b\x08\0").contains("unpack it"));
-        for (lines, wanted) in [(50, "too well"), (20_000, "none"), (30_000, "only its first")] {
+        for (lines, wanted) in [(50, "too well"), (20_000, "none")] {
             assert!(caveat(&b"line\n".repeat(lines)).contains(wanted), "{lines}");
         }
         let (reader, _) = io::pipe().unwrap();
