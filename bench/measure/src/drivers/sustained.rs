@@ -17,7 +17,7 @@ use crate::machine::device::free_bytes;
 use crate::machine::meter::MachineUsage;
 use crate::machine::placement::Placement;
 use crate::metrics::row::RawMetrics;
-use crate::metrics::timeline::{BACKLOG_GREW, RunPhase};
+use crate::metrics::timeline::{AFTERMATH, BACKLOG_GREW, RunPhase};
 use crate::server::instance::{PartitionAddr, ServerUnderTest};
 use crate::sys;
 
@@ -27,8 +27,6 @@ const DRAINED_RECORDS: u64 = 1000;
 const BACKLOG_GROWTH_MAX: f64 = 1.2;
 /// A closed loop pauses while a subscription is this many bytes behind, or less in a small space.
 const CLOSED_LOOP_LAG_BYTES: u64 = 64 << 20;
-/// Consumers read on for this long after the last record, in case it comes twice.
-const AFTERMATH: Duration = Duration::from_millis(200);
 /// The limits of the measurement of the drives alone. The bytes are those of each job.
 const PROBE_TIME: Duration = Duration::from_secs(1);
 const PROBE_BYTES: u64 = 1 << 30;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
-use super::timeline::Timeline;
+use super::timeline::{AFTERMATH, Timeline};
 use super::write_back::sustained_seconds;
 use super::write_path::WritePathCounts;
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
@@ -494,7 +494,10 @@ impl TrialRow {
 
     /// True if the acks were clearly faster than the drive, so that the page cache took the rest.
     pub fn outruns_drive(&self) -> bool {
-        self.drain_seconds > Some(DRAIN_S_USUAL)
+        let mut intervals = self.timeline.iter().flat_map(|it| &it.intervals);
+        let has_consumers = intervals.any(|it| it.read.records > 0);
+        let idle_s = if has_consumers { AFTERMATH.as_secs_f64() } else { 0.0 };
+        self.drain_seconds > Some(idle_s + DRAIN_S_USUAL)
             && self.sustained.is_some_and(|it| it.bytes_per_s < self.rate() * SUSTAINED_SHARE_MIN)
     }
 
@@ -604,6 +607,7 @@ mod tests {
     use super::*;
     use crate::machine::device::DiskCounters;
     use crate::machine::meter::CpuTimes;
+    use crate::metrics::timeline::Period;
     use std::time::Duration;
 
     fn measured(bytes: u64, seconds: f64) -> RawMetrics {
@@ -628,6 +632,18 @@ mod tests {
             measured(bytes, 2.0),
             &IdleBaseline::default(),
         )
+    }
+
+    #[test]
+    fn the_wait_for_repeated_records_after_a_short_soak_is_not_blamed_on_the_drive() {
+        let outruns = |records: u64, drain_seconds: f64| {
+            let mut interval = Period::default();
+            interval.read.records = records;
+            let timeline = Some(Timeline { intervals: vec![interval], ..Timeline::default() });
+            let (sustained, drain_seconds) = (Some(Throughput::default()), Some(drain_seconds));
+            TrialRow { timeline, sustained, drain_seconds, ..row(1000) }.outruns_drive()
+        };
+        assert_eq!([outruns(1, 0.3), outruns(1, 0.5), outruns(0, 0.3)], [false, true, true]);
     }
 
     #[test]

@@ -13,6 +13,8 @@ use crate::machine::schedstat::ThreadTime;
 
 /// The reason for an early end that is a verdict itself.
 pub const BACKLOG_GREW: &str = "the backlog grew while the consumers read it";
+/// Consumers read on for this long after the last record, in case it comes twice.
+pub const AFTERMATH: Duration = Duration::from_millis(200);
 /// The fewest intervals that make a trend.
 pub const TREND: usize = 3;
 /// The quantiles of a [`LatencySpread`]. They are those of the OpenMessaging Benchmark.
