@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::histogram::{Latencies, LatencyPercentiles};
 use super::series::LatencySeries;
 use super::slices::{CounterSample, TimeSlice, by_rolls, slices};
-use super::timeline::{AFTERMATH, Timeline};
-use super::write_back::sustained_seconds;
+use super::timeline::Timeline;
+use super::write_back::{sustained_seconds, usual_drain_s};
 use super::write_path::WritePathCounts;
 use crate::machine::meter::{IdleBaseline, MachineSnapshot, MachineUsage};
 use crate::machine::placement::{Placement, distinct};
@@ -22,8 +22,6 @@ pub const SATURATED: f64 = 0.85;
 /// CPU time from clock ticks of 10 ms is reported only from this many seconds on.
 const TICKED_CPU_MIN: f64 = 0.25;
 pub const GB: f64 = 1e9;
-/// The `syncfs` after a trial may take this many seconds even if the drive has kept up.
-const DRAIN_S_USUAL: f64 = 0.25;
 /// A load outruns the drive if that can write back less than this share of its rate.
 const SUSTAINED_SHARE_MIN: f64 = 0.92;
 
@@ -494,10 +492,7 @@ impl TrialRow {
 
     /// True if the acks were clearly faster than the drive, so that the page cache took the rest.
     pub fn outruns_drive(&self) -> bool {
-        let mut intervals = self.timeline.iter().flat_map(|it| &it.intervals);
-        let has_consumers = intervals.any(|it| it.read.records > 0);
-        let idle_s = if has_consumers { AFTERMATH.as_secs_f64() } else { 0.0 };
-        self.drain_seconds > Some(idle_s + DRAIN_S_USUAL)
+        self.drain_seconds > Some(usual_drain_s(self.timeline.as_ref()))
             && self.sustained.is_some_and(|it| it.bytes_per_s < self.rate() * SUSTAINED_SHARE_MIN)
     }
 

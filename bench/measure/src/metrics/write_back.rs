@@ -5,7 +5,17 @@
 //! an idle drive as a busy one, so the trial is charged the longer of two times: that of its load,
 //! and that which the drive needs for all its bytes at this speed.
 
+use super::timeline::{AFTERMATH, Timeline};
 use crate::machine::meter::MachineUsage;
+
+/// The `syncfs` after a trial may take this many seconds even if the drive has kept up.
+const SYNCFS_S_USUAL: f64 = 0.25;
+
+/// The seconds after a trial's last ack that say nothing about the drive.
+pub fn usual_drain_s(timeline: Option<&Timeline>) -> f64 {
+    let has_consumers = timeline.iter().flat_map(|it| &it.intervals).any(|it| it.read.records > 0);
+    SYNCFS_S_USUAL + if has_consumers { AFTERMATH.as_secs_f64() } else { 0.0 }
+}
 
 /// The seconds in which a trial's `bytes` can be both acked and written back. `accepted` ends with
 /// the last ack, and `drained` after the `syncfs`.
