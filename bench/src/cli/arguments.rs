@@ -24,11 +24,11 @@ pub fn parse() -> (Command, Sweep) {
         let own = user_file::load(Path::new(&file.values[0])).unwrap_or_else(|why| refuse(why));
         given = sweep::overridden(own, &given);
     }
-    let all = sweep::expand(&given).unwrap_or_else(|why| refuse(why));
-    let mut all: Vec<ArgMatches> = all.iter().map(|it| matches(it, &rest)).collect();
+    let variants = sweep::expand(&given).unwrap_or_else(|why| refuse(why));
+    let mut all: Vec<ArgMatches> = variants.iter().map(|it| matches(it, &rest)).collect();
     let cli = BenchCli::from_arg_matches(&all[0]).unwrap_or_else(|error| error.exit());
     let inner = all.iter_mut().filter_map(ArgMatches::remove_subcommand).map(|(_, flags)| flags);
-    let variants = sweep::expand(&given).into_iter().flatten().zip(inner).collect();
+    let variants = variants.into_iter().zip(inner).collect();
     (cli.command, Sweep { given, has_load_file: file.is_some(), variants })
 }
 

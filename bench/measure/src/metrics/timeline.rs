@@ -75,7 +75,7 @@ pub struct MixedTally {
     /// How much later than it could a producer sent each request.
     pub delay: Latencies,
     pub split: SplitLatencies<Latencies>,
-    /// CPU time of all load threads, and the seconds of the busiest one .
+    /// CPU time of all load threads, and the seconds of the busiest one.
     pub load_cpu: Duration,
     pub busiest: ThreadTime,
     /// True if a fetch showed that the start of a log was deleted.

@@ -140,9 +140,8 @@ pub fn main(flags: &CompareArgs, sweep: &Sweep) -> Result<ExitCode, String> {
                 sides.each_ref().map(|it| variant.case(&it.name, own.case(it, rate).workload));
             // The peak does not depend on the rate, so a list of rates has it once.
             if !cases.iter().any(|it: &Case| it.name == one.name && it.workload == one.workload) {
-                cases.extend(
-                    [Case { against: Some(one.name.clone()), ..other }, one].into_iter().rev(),
-                );
+                let against = Some(one.name.clone());
+                cases.extend([one, Case { against, ..other }]);
             }
         }
     }

@@ -269,7 +269,7 @@ fn details(
         "policy": recommended.map(|policy| &policy.name),
         "flags": recommended.map(|policy| &policy.flags),
         "load_flags": recommended.map(|policy| policy.load_flags(flags)),
-    "meets_limits": recommended.is_some(),
+        "meets_limits": recommended.is_some(),
         "nearest": nearest.map(|candidate| candidate.policy.label()),
         "text": text.collect::<Vec<_>>().join(" "),
         "candidates": results.candidates.iter().map(|it| it.json(flags)).collect::<Vec<_>>(),

@@ -184,7 +184,8 @@ impl Load {
         self.records.key_sizes().high > 0 && self.partitions > 1
     }
 
-    /// What the producers do, with a pool of `values` values if that is given.
+    /// Builds the plan for this load's producers. They cycle through prepared record values, whose
+    /// number a workload file may set by `values`.
     pub fn production(&self, values: Option<usize>) -> io::Result<Production> {
         let is_on_time = self.rate.is_some() && self.linger.is_none();
         Ok(Production {
