@@ -102,8 +102,8 @@ pub struct TimeArgs {
     /// Number of trials for everything that is compared, instead of a budget
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub rounds: Option<u32>,
-    /// Length of a trial [default: 1s; 2s for hotcold without --remote; for a step of flush, what
-    /// fits]
+    /// Length of a trial [default: 1s; 2s for hotcold without --remote; usually 250ms for compare
+    /// --check; for a step of flush, what fits]
     #[arg(long, value_parser = parse_seconds, value_name = "TIME")]
     pub seconds: Option<f64>,
 }

@@ -164,6 +164,12 @@ impl ServerSpec {
         self.setting("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
     }
 
+    /// Returns true if each append is known to be flushed without a deliberate wait.
+    pub fn flushes_at_once(&self) -> bool {
+        let waits = self.topic_config.iter().chain([&self.flags]).any(|it| it.contains("group:"));
+        self.is_managed() && self.loss() == Loss::None && !waits
+    }
+
     pub fn loss(&self) -> Loss {
         match (&self.kafka, self.setting("flush.messages"), self.setting("flush.policy")) {
             (Some(_), Some("1"), _) | (Some(_), _, Some("group")) => Loss::None,

@@ -19,6 +19,9 @@ use crate::trials::metric::Metric;
 use crate::trials::scheduler::{PlannedCase, TrialPlan};
 
 const NAME_MAX: usize = 32;
+const TRIAL_S: f64 = 1.0;
+/// A short trial varies hardly more than a long one, so many of them show a smaller regression.
+const CHECK_TRIAL_S: f64 = 0.25;
 
 #[derive(Args, Clone, Debug)]
 #[command(mut_arg("rate", with_default_rate))]
@@ -117,6 +120,17 @@ impl CompareArgs {
         Ok([one, other])
     }
 
+    /// A trial must last for several lingers and commit intervals.
+    fn trial_s(&self, sides: &[Contender; 2]) -> f64 {
+        let is_prompt =
+            self.load.linger.is_none() && sides.iter().all(|side| side.target.flushes_at_once());
+        self.set.time.seconds.unwrap_or(if self.check && is_prompt {
+            CHECK_TRIAL_S
+        } else {
+            TRIAL_S
+        })
+    }
+
     fn case(&self, side: &Contender, rate: Option<f64>) -> Case {
         let produce = ProduceWorkload::new(self.load.at(rate), side.target.clone());
         Case::new(side.name.clone(), Workload::Produce(produce))
@@ -151,7 +165,7 @@ pub fn main(flags: &CompareArgs, sweep: &Sweep) -> Result<ExitCode, String> {
 
 pub(super) fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment {
     let (set, rate) = (&flags.set, flags.load.rate);
-    let span = set.limits.span(set.time.seconds.unwrap_or(1.0));
+    let span = set.limits.span(flags.trial_s(sides));
     let mut plan = TrialPlan::default();
     for side in sides {
         for rate in [rate, None] {
@@ -176,6 +190,23 @@ pub(super) fn define(flags: &CompareArgs, sides: &[Contender; 2]) -> Experiment 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_check_has_short_trials_unless_records_wait_on_purpose() {
+        let seconds = |words: &str| {
+            let command = CompareArgs::augment_args(clap::Command::new("compare"));
+            let matches = command.get_matches_from(format!("compare a= {words}").split(' '));
+            let flags: CompareArgs = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
+            define(&flags, &flags.both().unwrap()).plan.cases[0].span.seconds
+        };
+        assert_eq!(seconds("b= --check"), 0.25);
+        assert_eq!(seconds("b= --check --seconds 2"), 2.0);
+        for words in
+            ["b=", "b= --check --linger 5ms", "b=--flush=group:250ms --check", "h:1 --check"]
+        {
+            assert_eq!(seconds(words), 1.0, "{words}");
+        }
+    }
 
     #[test]
     fn a_side_is_flags_a_file_or_an_address() {
