@@ -165,10 +165,10 @@ fn detection(injected: Option<&BlockComparison>) -> (Sentence, bool) {
 /// Says whether the load slows the server. The flag is true if it does.
 fn disturbance(swapped: &BlockComparison) -> (Sentence, bool) {
     let is_slowed = swapped.certainty == Certainty::Sure && swapped.times < SWAPPED_SHARE_MIN;
-    let lead = if is_slowed {
-        "The load may slow the server"
-    } else {
-        "The load does not slow the server"
+    let lead = match swapped.range {
+        _ if is_slowed => "The load may slow the server",
+        Some(range) if range.low >= SWAPPED_SHARE_MIN => "The load does not slow the server",
+        _ => "Too much noise to tell whether the load slows the server",
     };
     let text = format!(
         "with their CPUs swapped, 20,000 requests a second have {} the p50.",
@@ -265,4 +265,21 @@ fn output(cases: &[Case; 7], run: &RunResults<'_>) -> CommandOutput {
         })
     };
     CommandOutput { report, missed, ..CommandOutput::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::stats::ratio::compare;
+
+    #[test]
+    fn the_load_is_cleared_only_if_the_interval_excludes_a_slowdown() {
+        let said = |ratios: [f64; 2]| {
+            let (sentence, is_slowed) =
+                super::disturbance(&compare(&ratios.repeat(5), 1, true).unwrap());
+            (sentence.lead, is_slowed)
+        };
+        assert_eq!(said([0.95, 1.1]), ("The load does not slow the server".into(), false));
+        assert_eq!(said([0.2, 0.25]), ("The load may slow the server".into(), true));
+        assert!(said([0.4, 2.0]).0.starts_with("Too much noise"));
+    }
 }
