@@ -57,14 +57,15 @@ fn topics_are_created_at_the_controller_and_read_at_their_leader() {
 fn a_keyed_request_has_a_batch_for_each_partition_that_its_keys_select() {
     let cluster = mock::Cluster::start();
     let at = cluster.bootstrap;
-    let load = "--partitions 500 --key 8 --record 10 --batch 1000 --connections 2 --window 1";
-    let row = &trials(&format!("produce --kafka {at} {load} --rounds 1"))[0];
-    // A producer divides its records between the two leaders.
-    assert_eq!(row["records"].as_u64(), row["requests"].as_u64().map(|count| count * 500));
+    let load = "--partitions 500 --key 8 --record 10 --batch 2000 --connections 2 --window 1";
+    for row in trials(&format!("produce --kafka {at} {load} --rounds 1")) {
+        // A producer divides its records between the two leaders.
+        assert_eq!(row["records"].as_u64(), row["requests"].as_u64().map(|count| count * 1000));
+    }
     for request in &cluster.state().requests {
         assert_eq!(request.records, request.placed_by_key);
         // The ack for so many partitions is longer than the client's buffer is at first.
-        assert!(request.batches > 150, "{}", request.batches);
+        assert!(request.batches > 200, "{}", request.batches);
     }
 }
 

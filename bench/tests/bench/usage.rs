@@ -29,11 +29,21 @@ fn the_list_has_every_released_question_with_and_without_verbose() {
     for line in ["run --list", "run --list --verbose"] {
         let output = Command::new(PROGRAM).args(line.split(' ')).output().unwrap();
         let list = String::from_utf8(output.stdout).unwrap();
+        let (rows, footer) = list.split_once("--verbose adds").unwrap_or((&list, ""));
+        assert_eq!(footer.is_empty(), line.ends_with("--verbose"), "{list}");
         for name in released.split(' ') {
-            assert!(
-                list.split([' ', ',', '.', '\n']).any(|word| word == name),
-                "{line} lacks {name}: {list}"
-            );
+            let is_named = footer.split([' ', ',', '.', '\n']).any(|word| word == name);
+            let has_row = rows.lines().any(|row| row.starts_with(name));
+            assert!(has_row || is_named, "{line} lacks {name}: {list}");
         }
+    }
+}
+
+#[test]
+fn a_replay_is_not_measured_beside_another_rate_than_the_one_given() {
+    for line in ["hotcold --smoke --rate 0", "run hotcold --smoke --rate 0"] {
+        let output = Command::new(PROGRAM).args(line.split(' ')).output().unwrap();
+        let notes = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && notes.contains("needs a fixed rate"), "{notes}");
     }
 }

@@ -13,6 +13,7 @@ use crate::machine::stalls::Stalls;
 use crate::metrics::histogram::Latencies;
 use crate::metrics::row::{OpenLoopMetrics, RawMetrics, RowKind, RowLabel, Throughput, TrialRow};
 use crate::output::terminal;
+use crate::report::RunReport;
 
 const GROUP: usize = 0;
 const DIRECT: usize = 1;
@@ -373,9 +374,10 @@ fn a_full_answer_has_every_rate_and_fits_a_screen() {
         "dsync (direct) 0.75 0.75 0.75 0.75 0.75 1,200,000 2.3x none",
         "drive alone - 0.50",
     ]);
-    let screen = terminal::render(&run.build());
+    let disturbed = Some("A warning of two lines. ".repeat(6));
+    let screen = terminal::render(&RunReport { disturbed, ..run.build() });
     assert!(screen.lines().all(|line| line.chars().count() <= 80), "{screen}");
-    assert!(screen.lines().count() <= 23, "one line is for a warning: {screen}");
+    assert!(screen.lines().count() <= 23, "one line is for the footer: {screen}");
 }
 
 #[test]

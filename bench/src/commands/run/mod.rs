@@ -85,6 +85,9 @@ pub fn main(args: &RunArgs, sweep: &Sweep) -> Result<ExitCode, String> {
     }
     match name {
         "shapes" => shapes::main(&run.set, &ShapeFilter::new(&args.only, &sweep.given)?),
+        "hotcold" if run.load.rate.is_none() && sweep.given.iter().any(|it| it.name == "rate") => {
+            Err("--rate: hotcold needs a fixed rate".into())
+        }
         "hotcold" => hotcold::main(&hotcold::HotColdArgs::of(&run.load, &run.set), sweep),
         _ => from_file(name, run, sweep, is_running.then_some(&run.target)),
     }
