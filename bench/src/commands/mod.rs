@@ -371,7 +371,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
         None if has_backlog => ", and the backlog's time",
         None => "",
     };
-    note!("takes      about {seconds:.0} s{more}");
+    note!("takes      about {} s{more}", seconds.ceil());
 }
 
 fn summary(run: &RunResults<'_>, testbed: &Testbed, output: CommandOutput) -> RunSummary {

@@ -161,8 +161,8 @@ impl SustainedDriver {
     }
 
     fn records_in(&self, bytes: u64) -> u64 {
-        let values = &self.production.values;
-        bytes / (values.iter().map(Vec::len).sum::<usize>() / values.len()) as u64
+        let mean = |all: &[Vec<u8>]| all.iter().map(Vec::len).sum::<usize>() / all.len().max(1);
+        bytes / (mean(&self.production.keys) + mean(&self.production.values)) as u64
     }
 
     fn phases(

@@ -81,7 +81,7 @@ impl Decision {
         let hour =
             format!("An hour's lag ({} GB stored)", rounded(HOUR_S * self.load_mb_per_s / 1e3));
         let takes = match self.catch_up_s() {
-            Some(seconds) => format!("then takes {}", duration(seconds)),
+            Some(seconds) => format!("would then take {}", duration(seconds)),
             None => "is never made up, because the load is faster".into(),
         };
         let is_tight =
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(
             decide(1.0, [2.0, 8.0, 40.0]),
             "Replay at up to 120 MB/s: producers have a p99 of 8.0 ms (limit 10), but a p99 of 40 \
-             ms at 1,000 MB/s. An hour's lag (72 GB stored) then takes 12 min."
+             ms at 1,000 MB/s. An hour's lag (72 GB stored) would then take 12 min."
         );
         assert!(decide(1.0, [2.0, 3.0, 4.0]).starts_with("Replay at full speed, 1,000 MB/s"));
         assert!(decide(1.0, [11.0, 9.0, 40.0]).ends_with("so there is no margin."));

@@ -53,7 +53,7 @@ struct LoadFlags {
     partitions: u32,
     #[command(flatten)]
     shape: ConnectionArgs,
-    /// Send requests at random times, not evenly spaced
+    /// With a rate, send requests at random times, not evenly spaced
     #[arg(long)]
     poisson: bool,
 }
@@ -155,7 +155,7 @@ impl Load {
 
     /// Returns true if a load has a flag of this name.
     pub fn has_flag(name: &str) -> bool {
-        Self::keys().split(", ").any(|key| key == name) || name == "load"
+        LoadFlags::command().get_arguments().any(|flag| flag.get_long() == Some(name))
     }
 
     /// The keys of a load file, as a list.
@@ -229,7 +229,8 @@ impl Load {
             let bytes = precise(rate * self.records.mean_bytes() / 1e6);
             format!("{} records/s ({bytes} MB/s)", thousands(rate.round() as i64))
         });
-        format!("{rate} of {}", self.describe_without_rate())
+        let arrivals = if self.poisson && self.rate.is_some() { " at random times" } else { "" };
+        format!("{rate}{arrivals} of {}", self.describe_without_rate())
     }
 
     pub fn describe_without_rate(&self) -> String {
