@@ -52,9 +52,9 @@ pub fn main(flags: &ReportArgs) -> Result<ExitCode, String> {
         return print(&format!("{}\n", path.display())).map(|()| ExitCode::SUCCESS);
     }
     let names = names(&flags.dirs);
-    let (mut report, differences) = (join_reports(&names, &runs), differences(&runs));
     let reports = Vec::from_iter(runs.iter().map(|(summary, trials)| build(summary, trials)));
     let missed = if flags.check { regression(&reports[0], &reports[1])? } else { None };
+    let (mut report, differences) = (join_reports(&names, reports), differences(&runs));
     let (summary, trials) = side_by_side(&names, runs);
     report.sentences.insert(0, Sentence::new("Different runs, at different times", DIFFERENT));
     report
@@ -75,14 +75,11 @@ fn regression(old: &RunReport, new: &RunReport) -> Result<Option<String>, String
     if is_sustained(old) && !is_sustained(new) {
         return Ok(Some("only the baseline has sustained its load".into()));
     }
-    let (old, new) = (&old.data, &new.data);
-    let pairs = new.0.iter().filter_map(|it| {
-        let same =
-            old.0.iter().find(|other| other.subject == it.subject && other.metric == it.metric)?;
+    let pairs = paired(old, new).filter_map(|(it, new)| {
         let is_of_machine = it.subject.row.starts_with("drive")
             || it.metric.contains("ceiling")
             || it.subject.lag_gb.is_some();
-        let (old, new) = (same.estimate, it.estimate);
+        let old = it.estimate;
         // This is the factor between the nearer ends of the two ranges.
         let gap = match it.unit.as_str() {
             _ if is_of_machine || it.metric == "stored" => return None,
@@ -103,6 +100,17 @@ fn regression(old: &RunReport, new: &RunReport) -> Result<Option<String>, String
     let (excess, point, times) =
         worst.ok_or("--check: the two results have no row in common; give both the same load")?;
     Ok((excess > 1.0).then(|| format!("'{}' is {} its baseline", point.name(), factor(times))))
+}
+
+/// Each value of `one` that `other` has too, with the latter's estimate.
+fn paired<'a>(
+    one: &'a RunReport,
+    other: &RunReport,
+) -> impl Iterator<Item = (&'a DataPoint, Estimate)> {
+    one.data.0.iter().filter_map(|it| {
+        let is_same = |own: &&DataPoint| own.subject == it.subject && own.metric == it.metric;
+        Some((it, other.data.0.iter().find(is_same)?.estimate))
+    })
 }
 
 /// Without ranges, only a value that is worse by this factor is a regression.
@@ -184,9 +192,7 @@ fn differences(runs: &[(RunSummary, Vec<Trial>)]) -> String {
 }
 
 /// Puts the answers one after the other, and their numbers into one table.
-fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunReport {
-    let reports: Vec<RunReport> =
-        runs.iter().map(|(summary, trials)| build(summary, trials)).collect();
+fn join_reports(names: &[String], reports: Vec<RunReport>) -> RunReport {
     let mut whole = RunReport { table: compared(names, &reports), ..RunReport::default() };
     whole.sentences.extend(clear_differences(names, &reports));
     let mut numbered = Vec::new();
@@ -210,11 +216,7 @@ fn join_reports(names: &[String], runs: &[(RunSummary, Vec<Trial>)]) -> RunRepor
 /// Names the values of two results whose ranges lie farthest apart. One trial has no range.
 fn clear_differences(names: &[String], reports: &[RunReport]) -> Option<Sentence> {
     let [a, b] = reports else { return None };
-    let pair = |it: &DataPoint| {
-        let same = |other: &&DataPoint| other.subject == it.subject && other.metric == it.metric;
-        Some((it.name(), it.estimate, b.data.0.iter().find(same)?.estimate))
-    };
-    let mut pairs: Vec<_> = a.data.0.iter().filter_map(pair).collect();
+    let mut pairs = Vec::from_iter(paired(a, b).map(|(it, other)| (it.name(), it.estimate, other)));
     pairs.retain(|(_, a, b)| [a, b].iter().all(|it| 0.0 < it.low && it.low < it.high));
     let (count, gap) =
         (pairs.len(), |a: &Estimate, b: &Estimate| (a.low / b.high).max(b.low / a.high));

@@ -17,7 +17,8 @@ const OTHER_LISTS: [&str; 8] =
 /// These flags concern a whole run, so a sweep passes them to each row's own server.
 const RUN_FLAGS: [&str; 2] = ["shards", "engine"];
 /// The flags of each group say the same in different ways, so an override replaces them all.
-const SYNONYMS: [&[&str]; 2] = [&["record", "events", "payload-file"], &["batch", "batch-size"]];
+const SYNONYMS: [&[&str]; 2] = [VALUE_FLAGS, &["batch", "batch-size"]];
+pub const VALUE_FLAGS: &[&str] = &["record", "events", "payload-file"];
 
 /// A flag without its dashes, and its values. A switch has `true` or `false`.
 #[derive(Clone, Debug, PartialEq)]

@@ -3,8 +3,6 @@
 //! A few host stalls can decide a p99, and they hit the cases at random. So latencies exclude the
 //! records that a stall delayed, and the report states how many stalls there were.
 
-use std::borrow::Borrow;
-
 use super::Trial;
 use super::metric::Metric;
 use crate::harness::workload::Case;
@@ -31,7 +29,7 @@ impl<'t> TrialSet<'t> {
 
     /// The pooled latencies of all trials, without host stalls. Percentiles are never averaged.
     pub fn latencies(self, case: &Case) -> Latencies {
-        merged(self.valid(case).iter().filter_map(|trial| trial.row.without_stalls()))
+        Latencies::merged(self.valid(case).iter().filter_map(|trial| trial.row.without_stalls()))
     }
 
     /// The routes and syncs that the server has counted in all valid trials of a case.
@@ -41,7 +39,7 @@ impl<'t> TrialSet<'t> {
 
     /// The pooled latencies, including host stalls.
     pub fn latencies_with_stalls(self, case: &Case) -> Latencies {
-        merged(self.valid(case).iter().filter_map(|trial| trial.row.histogram.as_ref()))
+        Latencies::merged(self.valid(case).iter().filter_map(|trial| trial.row.histogram.as_ref()))
     }
 
     /// True if the server kept up with the requested rate in most trials.
@@ -94,10 +92,4 @@ impl<'t> TrialSet<'t> {
             |(one, other): (&TrialRow, &TrialRow)| Some(metric.of(one)? / metric.of(other)?);
         self.blocks(case, against).into_iter().filter_map(ratio).collect()
     }
-}
-
-fn merged(all: impl Iterator<Item = impl Borrow<Latencies>>) -> Latencies {
-    let mut sum = Latencies::default();
-    all.for_each(|latencies| sum.merge(latencies.borrow()));
-    sum
 }

@@ -1,6 +1,7 @@
 //! Latency histograms (HdrHistogram). All have the same range and precision, so that any two can be
 //! merged.
 
+use std::borrow::Borrow;
 use std::io;
 use std::time::{Duration, SystemTime};
 
@@ -67,6 +68,12 @@ impl Latencies {
 
     pub fn merge(&mut self, other: &Self) {
         self.0.add(&other.0).expect("all histograms have the same bounds");
+    }
+
+    pub fn merged(all: impl IntoIterator<Item = impl Borrow<Self>>) -> Self {
+        let mut sum = Self::default();
+        all.into_iter().for_each(|latencies| sum.merge(latencies.borrow()));
+        sum
     }
 
     /// A percentile in milliseconds, even if there are only a few samples.

@@ -219,9 +219,9 @@ impl<'a> HotColdResults<'a> {
         of: fn(&TrialRow) -> Option<&Latencies>,
         quantile: f64,
     ) -> Option<Estimate> {
-        let (trials, mut all) = (self.trials.valid(self.case(row)), Latencies::default());
+        let trials = self.trials.valid(self.case(row));
         let each = trials.iter().filter_map(|it| of(&it.row));
-        each.clone().for_each(|latencies| all.merge(latencies));
+        let all = Latencies::merged(each.clone());
         let value = Some(all.percentile_ms(quantile)).filter(|ms| *ms > 0.0)?;
         Some(Estimate::new(value, each.map(|it| it.percentile_ms(quantile))))
     }

@@ -111,11 +111,7 @@ pub fn open(
         (file.partitions_per_topic, file.producers_per_topic) =
             (load.partitions, load.shape.connections);
         file.check()?;
-        if own.is_some()
-            || given
-                .iter()
-                .any(|it| ["record", "events", "payload-file"].contains(&it.name.as_str()))
-        {
+        if own.is_some() || given.iter().any(|it| sweep::VALUE_FLAGS.contains(&it.name.as_str())) {
             (file.payload_file, file.randomized_payload_pool_size) = (None, None);
         }
         file.into_run(

@@ -6,6 +6,7 @@ use super::blame::{limit, other_writer};
 use super::charts;
 use super::long_run::LongRun;
 use super::steady::{SteadyState, lasts, slowed_down};
+use crate::commands::values::amplification;
 use crate::metrics::row::TrialRow;
 use crate::metrics::timeline::{BACKLOG_GREW, Period, RunPhase, TREND, Timeline, mb_per_s, mean};
 use crate::report::Sentence;
@@ -75,7 +76,7 @@ pub fn data(run: &LongRun, row: &TrialRow, timeline: &Timeline) -> DataTable {
     let mut data = charts::data(timeline);
     let whole = Subject::new("whole run", None);
     data.add(&whole, THROUGHPUT, Some(row.sustained().bytes_per_s / 1e6));
-    data.add(&whole, AMPLIFICATION, row.write_amplification.filter(|_| !row.has_other_writers()));
+    data.add(&whole, AMPLIFICATION, amplification(row));
     let (all, slow) = slowdown(run, timeline);
     SteadyState::find(all, slow).inspect(|steady| steady.add_to(&mut data));
     data
@@ -305,8 +306,7 @@ fn resources(all: &[Period], row: &TrialRow, timeline: &Timeline) -> Sentence {
             ", and the server {cores}, with an RSS of {early} in the first half and {late} later"
         );
     }
-    if let Some(times) = row.write_amplification.filter(|it| *it > 0.0 && !row.has_other_writers())
-    {
+    if let Some(times) = amplification(row) {
         text += &format!(". The write amplification was {}x", rounded(times));
     }
     for (name, [(cool, before), (warm, after)]) in &timeline.smart_by_drive {
