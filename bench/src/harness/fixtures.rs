@@ -117,6 +117,10 @@ impl FixturePool {
         self.servers.pids()
     }
 
+    pub fn erased_bytes(&self) -> u64 {
+        self.servers.erased_bytes()
+    }
+
     /// The CPUs of the shards of a workload's server, if that was running already on this machine.
     pub fn running_shard_cpus(&mut self, workload: &Workload) -> Vec<Option<usize>> {
         let target = workload.target().filter(|target| !target.is_managed());

@@ -72,6 +72,8 @@ pub struct TestbedConfig {
 struct Noise {
     others_core: Option<f64>,
     others_written: u64,
+    /// A server erases its journal 30 s after the commits, so in a short trial those are another's.
+    erased_bytes: u64,
     page_reports: u64,
     stops: Vec<StallSpan>,
 }
@@ -269,10 +271,15 @@ impl Testbed {
         let measured = self.measure(&fitted, &placement, span);
         let label = label(&fitted, block, self.pool.loss(&fitted.workload));
         let mut row = match measured {
-            Ok((measured, Noise { others_core, others_written, page_reports, stops })) => {
+            Ok((measured, noise)) => {
+                let Noise { others_core, others_written, erased_bytes, page_reports, stops } =
+                    noise;
                 let stopped = measured.series.as_ref().map(|series| series.during(&stops));
                 let mut row = TrialRow::new(label, measured, &self.idle);
                 (row.others_core, row.others_written) = (others_core, others_written);
+                if row.device_written.is_some_and(|all| erased_bytes > all / 10) {
+                    row.write_amplification = None;
+                }
                 if case.workload.counts_own_records() {
                     let each = case.workload.load().records.mean_bytes();
                     row.record_bytes = (row.records as f64 * each) as u64;
@@ -385,6 +392,10 @@ impl Testbed {
         let is_remote = matches!(case.workload, Workload::Remote(_));
         let pids = self.pool.pids().filter(|_| !is_remote);
         let writers = || pids.as_deref().map(Neighbours::read).unwrap_or_default().0;
+        let is_short_append = matches!(case.workload, Workload::Produce(_))
+            && case.workload.mixed().is_none_or(|load| load.is_step);
+        let erased = |pool: &FixturePool| if is_short_append { pool.erased_bytes() } else { 0 };
+        let erased_before = erased(&self.pool);
         let (writers_before, others) = (writers(), pids.clone().map(ForeignCpu::watch));
         self.watch.take();
         let reports_before = page_reports();
@@ -395,6 +406,7 @@ impl Testbed {
             stops: self.watch.take(),
             page_reports: page_reports().saturating_sub(reports_before),
             others_written: writers().since(&writers_before, device).0,
+            erased_bytes: erased(&self.pool).saturating_sub(erased_before),
         };
         if is_filling {
             // Evicts the trial's pages and reserves them again, for the next buffered trial.

@@ -139,6 +139,12 @@ impl Servers {
         (!is_hidden).then(|| all.filter_map(|server| server.pid()).collect())
     }
 
+    /// The bytes of their journals that the started servers have overwritten with zeros so far.
+    pub fn erased_bytes(&self) -> u64 {
+        let own = self.running.iter().filter(|(_, server)| server.is_child());
+        own.filter_map(|(_, server)| server.counter("journal_erased_bytes").ok()).sum()
+    }
+
     /// Stops the servers that are no longer referenced.
     pub fn end(&mut self) -> io::Result<()> {
         let mut outcome = Ok(());

@@ -119,12 +119,6 @@ fn at_rate(all: &[Trial], rate: f64) -> Vec<&Trial> {
     usable(all.iter().filter(|trial| trial.case.workload.rate() == Some(rate)))
 }
 
-fn pooled<'t>(all: impl IntoIterator<Item = &'t Latencies>) -> Latencies {
-    let mut sum = Latencies::default();
-    all.into_iter().for_each(|latencies| sum.merge(latencies));
-    sum
-}
-
 /// True if the server and the drive kept up. One slow sync at the end of a step leaves a small
 /// backlog too, so that is left to the p99 limit.
 pub fn keeps_up(trial @ Trial { case, row }: &Trial) -> bool {
@@ -146,7 +140,7 @@ impl RateResult {
         let percentile = |quantile: f64| {
             let of_windows = windows.clone().filter_map(|window| window.publish.at(quantile));
             let samples = each().map(|it| it.percentile_ms(quantile)).chain(of_windows);
-            Estimate::new(pooled(each()).percentile_ms(quantile), samples)
+            Estimate::new(Latencies::merged(each()).percentile_ms(quantile), samples)
         };
         let kept = trials.iter().filter(|trial| keeps_up(trial)).count();
         Some(Self {
@@ -296,7 +290,8 @@ impl PolicyResult {
         let median =
             |of: fn(&TrialRow) -> Option<f64>| Some(Estimate::median(rows().filter_map(of))?.value);
         let wear = |it: &&Trial| Some(amplification(&it.row)? / it.row.record_share());
-        let waits = pooled(rows().filter_map(|row| row.sync_wait.as_ref()));
+        let stepped = Estimate::median(short.iter().filter_map(|it| amplification(&it.row)));
+        let waits = Latencies::merged(rows().filter_map(|row| row.sync_wait.as_ref()));
         let has_waits = waits.summary().n > 0 && policy.setting() != "os";
         let last_peak = all.peak_hold.as_ref().or(all.peaks.last());
         Some(Self {
@@ -316,13 +311,13 @@ impl PolicyResult {
             syncs_per_s: median(|row| Some(row.served?.write_path?.syncs() as f64 / row.seconds)),
             write_path: WritePathCounts::sum(rows().filter_map(|row| row.served?.write_path)),
             sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
-            write_amplification: median(amplification),
+            write_amplification: median(amplification).or(stepped.map(|it| it.value)),
             drive_bytes_per_s: median(|row| Some(amplification(row)? * row.rate())),
             wear: Estimate::median(short.iter().filter_map(wear)).map(|it| it.value),
             exposed_records: rows().filter_map(exposed_records).reduce(f64::max),
             stored_mb_per_s: median(stored),
             cpu_s_per_gb: median(|row| row.cpu_s_per_gb.server),
-            percentiles: pooled(rows().filter_map(|row| row.histogram.as_ref())).curve(),
+            percentiles: Latencies::merged(rows().filter_map(|row| row.histogram.as_ref())).curve(),
             by_rate,
         })
     }
