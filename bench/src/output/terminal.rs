@@ -74,10 +74,7 @@ fn table(whole: &ReportTable) -> String {
     let mut table = whole.clone();
     loop {
         let text = lines(&table);
-        if text
-            .lines()
-            .all(|line| !line.starts_with("  ") && line.chars().count() <= width_max(whole))
-        {
+        if text.lines().all(|line| !line.starts_with("  ") && line.chars().count() <= COLUMNS) {
             return text;
         }
         let is_alone = table.entries.iter().all(|entry| entry.is_best || entry.remark.is_empty());
@@ -90,12 +87,6 @@ fn table(whole: &ReportTable) -> String {
         let cells = table.entries.iter_mut().map(|entry| &mut entry.cells);
         cells.filter(|cells| at < cells.len()).for_each(|cells| drop(cells.remove(at)));
     }
-}
-
-/// A table with seven or more columns of words cannot fit into 80 characters, so it may take 100.
-fn width_max(table: &ReportTable) -> usize {
-    let wordy = table.columns.iter().filter(|column| column.title.starts_with(char::is_alphabetic));
-    if wordy.count() >= 7 { COLUMNS.max(100) } else { COLUMNS }
 }
 
 /// Names are aligned to the left and values to the right; remarks come last.
@@ -121,7 +112,7 @@ fn lines(table: &ReportTable) -> String {
         for (cell, width) in cells.iter().zip(&widths) {
             line.push_str(&format!("{:GAP$}{cell:>width$}", ""));
         }
-        let fits = whole + GAP + width(remark) <= width_max(table);
+        let fits = whole + GAP + width(remark) <= COLUMNS;
         if fits && !remark.is_empty() {
             line.push_str(&format!("{:GAP$}{remark}", ""));
         }

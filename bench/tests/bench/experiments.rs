@@ -141,6 +141,18 @@ fn flush_prints_a_table_and_refuses_wrong_arms() {
 }
 
 #[test]
+fn a_comparison_of_codecs_fits_a_terminal_and_keeps_the_column_that_it_is_judged_by() {
+    let dir = folder();
+    for (rate, column) in [("0", "MB/s"), ("1000", "p50, ms")] {
+        let words = ["produce", "--events", "--codec", "lz4,snappy", "--rate", rate];
+        let answer = String::from_utf8(bench(dir.path(), &words).stdout).unwrap();
+        assert!(answer.lines().all(|line| line.chars().count() <= 80), "{answer}");
+        let head = answer.lines().find(|line| line.starts_with("row ")).expect(&answer);
+        assert!(head.contains(column) && head.contains("stored, B"), "{answer}");
+    }
+}
+
+#[test]
 fn every_single_load_runs_and_tells_what_it_is_about() {
     let dir = folder();
     let figure = |words: &str, pointer: &str| {

@@ -106,13 +106,17 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     };
     // Ratios of throughput are those of bytes, so that column stays where they are shown.
     let by_bytes = rows.iter().all(|row| row.metric() == Metric::Throughput);
-    let is_wide = !per_record.is_empty();
+    let is_wide = by_bytes && !per_record.is_empty();
     let columns =
         [("records/s", by_bytes), ("MB/s", !by_bytes), ("p50, ms", is_wide), ("p99, ms", is_wide)];
     let columns = columns.map(|(title, is_minor)| TableColumn { title: title.into(), is_minor });
     let optional_column = |(name, metric): &(&str, Metric)| TableColumn {
         title: format!("{name}, {}", unit(*metric)),
         is_minor: *metric == Metric::Cpu,
+    };
+    let per_record_column = |(title, _): &(&str, TrialValue)| TableColumn {
+        title: title.to_string(),
+        is_minor: !by_bytes && title.ends_with("ns"),
     };
     let last = has_beside.then(|| TableColumn { title: "beside, MB/s".into(), is_minor: false });
     ReportTable {
@@ -121,7 +125,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
         columns: columns
             .into_iter()
             .chain(optional.iter().map(optional_column))
-            .chain(per_record.iter().map(|it| TableColumn { title: it.0.into(), is_minor: false }))
+            .chain(per_record.iter().map(per_record_column))
             .chain(has_stored.then(|| TableColumn::new("stored, MB/s")))
             .chain(last)
             .collect(),
