@@ -176,8 +176,11 @@ impl PeakLoad {
     /// The drives alone, with `jobs` that each have `depth` requests of `kib` in flight.
     fn drives(self, name: &str, jobs: u32, (kib, depth): (u32, u32), more: &str) -> CeilingCase {
         let words = if self.kind.is_read() {
-            // A smaller file than the row's log might fit into a cache below the kernel.
-            format!("read --log {} --depth {depth}", self.log_bytes())
+            // The ceiling reads as much as the row, because less might fit into a cache below the
+            // kernel. Fewer jobs read its files again, which spares the run the writing of new ones.
+            let all = self.hardware.jobs();
+            let log = (self.log_bytes() / u64::from(all)).max(1 << 20) * u64::from(jobs.min(all));
+            format!("read --log {log} --depth {depth}")
         } else {
             format!(
                 "append-dsync --record 65536 --batch {} --connections 1 --window {depth}",
