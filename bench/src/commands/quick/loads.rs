@@ -177,7 +177,7 @@ impl PeakLoad {
     fn drives(self, name: &str, jobs: u32, (kib, depth): (u32, u32), more: &str) -> CeilingCase {
         let words = if self.kind.is_read() {
             // The ceiling reads as much as the row, because less might fit into a cache below the
-            // kernel. Fewer jobs read its files again, which spares the run the writing of new ones.
+            // kernel. Fewer jobs read its files again, so that no new ones need writing.
             let all = self.hardware.jobs();
             let log = (self.log_bytes() / u64::from(all)).max(1 << 20) * u64::from(jobs.min(all));
             format!("read --log {log} --depth {depth}")
