@@ -160,9 +160,10 @@ impl SustainedDriver {
         Some(disk?.written_bytes as f64 / wall.as_secs_f64())
     }
 
+    /// A backlog counts only values, as in the OpenMessaging Benchmark.
     fn records_in(&self, bytes: u64) -> u64 {
-        let mean = |all: &[Vec<u8>]| all.iter().map(Vec::len).sum::<usize>() / all.len().max(1);
-        bytes / (mean(&self.production.keys) + mean(&self.production.values)) as u64
+        let values = &self.production.values;
+        bytes / (values.iter().map(Vec::len).sum::<usize>() / values.len()) as u64
     }
 
     fn phases(
