@@ -32,6 +32,9 @@ const ROUNDS_MAX: u64 = 40;
 const ROUNDS_BETWEEN_SYNCS: u32 = 10;
 /// The page cache is sampled at this many places of a log.
 const PLACES: i64 = 256;
+/// A sample has at most this many bytes. It begins where a reader does, because a slow replay ends
+/// long before the next place.
+const SAMPLE_BYTES: u64 = 8 << 20;
 
 pub struct Backlog {
     pub topic: BenchTopic,
@@ -72,6 +75,27 @@ fn fill(
         Ok(())
     });
     filled.map(drop)
+}
+
+/// Finds the longest run of places without cached pages in these files, each with its length.
+fn uncached_places(files: &[(File, u64)]) -> Option<Range<i64>> {
+    let bytes: u64 = files.iter().map(|(_, len)| len).sum();
+    let is_cached = |place: &i64| {
+        let mut pos = bytes * *place as u64 / PLACES as u64;
+        let has_it =
+            |(_, len): &&(File, u64)| pos.checked_sub(*len).map(|rest| pos = rest).is_none();
+        let file = files.iter().find(has_it);
+        file.is_none_or(|(file, len)| {
+            let sample = SAMPLE_BYTES.min(bytes / PLACES as u64).min(len - pos);
+            !matches!(sys::cached_pages_from(file, pos, sample), Ok(0))
+        })
+    };
+    let places: Vec<i64> = (0..PLACES).collect();
+    // The places at the two ends may be partly cached.
+    match places.split(is_cached).max_by_key(|stretch| stretch.len())? {
+        [first, _, _, .., last] => Some(first + 1..*last),
+        _ => None,
+    }
 }
 
 impl Backlog {
@@ -144,24 +168,9 @@ impl Backlog {
         let files =
             files.iter().map(|path| Ok((File::open(path)?, std::fs::metadata(path)?.len())));
         let files = files.collect::<io::Result<Vec<_>>>()?;
-        let bytes: u64 = files.iter().map(|(_, len)| len).sum();
-        let is_cached = |place: &i64| {
-            let mut pos = bytes * (2 * place + 1) as u64 / (2 * PLACES) as u64;
-            let has_it =
-                |(_, len): &&(File, u64)| pos.checked_sub(*len).map(|rest| pos = rest).is_none();
-            let file = files.iter().find(has_it);
-            file.is_none_or(|(file, _)| !matches!(sys::cached_pages_from(file, pos, 1), Ok(0)))
-        };
-        let places: Vec<i64> = (0..PLACES).collect();
-        let longest =
-            places.split(is_cached).max_by_key(|stretch| stretch.len()).unwrap_or_default();
         let records: i64 = self.ranges.iter().map(|range| range.end - range.start).sum();
         let lag = |place: i64| records * (PLACES - place) / PLACES;
-        // The places at the two ends may be partly cached.
-        Ok(match longest {
-            [first, _, _, .., last] => Some(lag(*last)..lag(first + 1)),
-            _ => None,
-        })
+        Ok(uncached_places(&files).map(|places| lag(places.end)..lag(places.start)))
     }
 
     /// The newest segment files, which hold at least each partition's share of `bytes`.
@@ -176,5 +185,21 @@ impl Backlog {
         }
         newest.reverse();
         Ok(newest)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    #[test]
+    fn a_cold_reader_does_not_begin_where_a_short_replay_has_read() {
+        const PLACE_BYTES: u64 = 32 << 20;
+        let files = [(tempfile::tempfile().unwrap(), PLACE_BYTES * super::PLACES as u64)];
+        let (file, len) = &files[0];
+        file.set_len(*len).unwrap();
+        let begin = super::uncached_places(&files).unwrap().start;
+        file.write_all_at(&[1; 4096], begin as u64 * PLACE_BYTES + (1 << 20)).unwrap();
+        assert!(super::uncached_places(&files).unwrap().start > begin);
     }
 }
