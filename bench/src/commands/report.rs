@@ -107,10 +107,7 @@ fn paired<'a>(
     one: &'a RunReport,
     other: &RunReport,
 ) -> impl Iterator<Item = (&'a DataPoint, Estimate)> {
-    one.data.0.iter().filter_map(|it| {
-        let is_same = |own: &&DataPoint| own.subject == it.subject && own.metric == it.metric;
-        Some((it, other.data.0.iter().find(is_same)?.estimate))
-    })
+    one.data.0.iter().filter_map(|it| Some((it, other.data.get(&it.subject, &it.metric)?)))
 }
 
 /// Without ranges, only a value that is worse by this factor is a regression.

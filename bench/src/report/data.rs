@@ -117,13 +117,13 @@ impl DataTable {
         }));
     }
 
-    pub fn get(&self, subject: &Subject, quantity: Quantity) -> Option<Estimate> {
-        let is_it = |it: &&DataPoint| it.subject == *subject && it.metric == quantity.metric;
+    pub fn get(&self, subject: &Subject, metric: &str) -> Option<Estimate> {
+        let is_it = |it: &&DataPoint| it.subject == *subject && it.metric == metric;
         self.0.iter().find(is_it).map(|it| it.estimate)
     }
 
     pub fn value(&self, subject: &Subject, quantity: Quantity) -> Option<f64> {
-        self.get(subject, quantity).map(|it| it.value)
+        self.get(subject, quantity.metric).map(|it| it.value)
     }
 
     /// The values of a row by their lag, or else by their rate.

@@ -70,9 +70,7 @@ impl LatencySeries {
     }
 
     pub fn whole(&self) -> Latencies {
-        let mut whole = Latencies::default();
-        self.slices.iter().for_each(|slice| whole.merge(slice));
-        whole
+        Latencies::merged(&self.slices)
     }
 }
 

@@ -288,7 +288,7 @@ impl<'a> HotColdResults<'a> {
     }
 
     fn value(&self, source: &str, quantity: Quantity) -> Option<Estimate> {
-        self.data.get(&Subject::new(source, None), quantity)
+        self.data.get(&Subject::new(source, None), quantity.metric)
     }
 
     fn ratio(&self, row: &str, baseline: &str, metric: Metric) -> Option<Ratio> {
