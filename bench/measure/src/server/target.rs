@@ -166,8 +166,13 @@ impl ServerSpec {
 
     /// Returns true if each append is known to be flushed without a deliberate wait.
     pub fn flushes_at_once(&self) -> bool {
-        let waits = self.topic_config.iter().chain([&self.flags]).any(|it| it.contains("group:"));
+        let waits = self.policy().is_some_and(|policy| policy.starts_with("group:"));
         self.is_managed() && self.loss() == Loss::None && !waits
+    }
+
+    /// The topic's flush policy, or else the server's.
+    fn policy(&self) -> Option<&str> {
+        self.setting("flush.policy").or_else(|| flag_value(&self.flags, "--flush"))
     }
 
     pub fn loss(&self) -> Loss {
@@ -179,8 +184,7 @@ impl ServerSpec {
             {
                 Loss::Remote
             }
-            (None, _, Some(policy)) => Loss::of_policy(policy),
-            (None, ..) => flag_value(&self.flags, "--flush").map_or(Loss::None, Loss::of_policy),
+            (None, ..) => self.policy().map_or(Loss::None, Loss::of_policy),
         }
     }
 }
