@@ -17,10 +17,10 @@ type TrialValue = fn(&TrialRow) -> Option<f64>;
 
 /// The columns of a table whose rows differ in their codec. They are for one record, because a byte
 /// would mean something else in each row.
-const PER_RECORD: [(&str, TrialValue); 3] = [
-    ("client, ns", |row| Some(row.cpu_s_per_gb.client? * row.bytes as f64 / row.records as f64)),
-    ("server, ns", |row| Some(row.cpu_s_per_gb.server? * row.bytes as f64 / row.records as f64)),
-    ("stored, B", |row| {
+const PER_RECORD: [(&str, &str, TrialValue); 3] = [
+    ("client", "ns", |row| Some(row.cpu_s_per_gb.client? * row.bytes as f64 / row.records as f64)),
+    ("server", "ns", |row| Some(row.cpu_s_per_gb.server? * row.bytes as f64 / row.records as f64)),
+    ("stored", "B", |row| {
         let served = row.served.filter(|served| served.records > 0)?;
         Some(served.bytes as f64 / served.records as f64)
     }),
@@ -72,7 +72,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
     let optional: Vec<_> = OPTIONAL.into_iter().filter(|(_, metric)| has_values(*metric)).collect();
     let is_known = |of: TrialValue| rows.iter().any(|row| trials.median(row.case, of).is_some());
     let per_record: Vec<_> =
-        PER_RECORD.into_iter().filter(|it| compares_codecs(rows) && is_known(it.1)).collect();
+        PER_RECORD.into_iter().filter(|it| compares_codecs(rows) && is_known(it.2)).collect();
     let beside = |row: &RowResult<'_>| {
         trials.median(row.case, |trial| Some(trial.beside_bytes? as f64 / trial.seconds / 1e6))
     };
@@ -93,7 +93,7 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
             value(trials, case, Metric::P99),
         ];
         values.extend(optional.iter().map(|(_, metric)| value(trials, case, *metric)));
-        values.extend(per_record.iter().map(|(_, of)| trials.median(case, of)));
+        values.extend(per_record.iter().map(|(.., of)| trials.median(case, of)));
         values.extend(has_stored.then(|| trials.median(case, stored)));
         values.extend(has_beside.then(|| beside(&rows[at])));
         let cells = values.into_iter().map(cell).collect();
@@ -114,9 +114,9 @@ pub fn table(rows: &[RowResult<'_>], trials: TrialSet<'_>) -> ReportTable {
         title: format!("{name}, {}", unit(*metric)),
         is_minor: *metric == Metric::Cpu,
     };
-    let per_record_column = |(title, _): &(&str, TrialValue)| TableColumn {
-        title: title.to_string(),
-        is_minor: !by_bytes && title.ends_with("ns"),
+    let per_record_column = |(name, unit, _): &(&str, &str, TrialValue)| TableColumn {
+        title: format!("{name}, {unit}"),
+        is_minor: !by_bytes && *unit == "ns",
     };
     let last = has_beside.then(|| TableColumn { title: "beside, MB/s".into(), is_minor: false });
     ReportTable {
