@@ -290,7 +290,11 @@ impl PolicyResult {
         let median =
             |of: fn(&TrialRow) -> Option<f64>| Some(Estimate::median(rows().filter_map(of))?.value);
         let wear = |it: &&Trial| Some(amplification(&it.row)? / it.row.record_share());
-        let stepped = Estimate::median(short.iter().filter_map(|it| amplification(&it.row)));
+        // Another writer may have spoiled the hold's count of the drive's bytes.
+        let counted = if rows().any(|row| amplification(row).is_some()) { trials } else { &short };
+        let of_drive = |of: fn(&TrialRow) -> Option<f64>| {
+            Some(Estimate::median(counted.iter().filter_map(|trial| of(&trial.row)))?.value)
+        };
         let waits = Latencies::merged(rows().filter_map(|row| row.sync_wait.as_ref()));
         let has_waits = waits.summary().n > 0 && policy.setting() != "os";
         let last_peak = all.peak_hold.as_ref().or(all.peaks.last());
@@ -311,8 +315,8 @@ impl PolicyResult {
             syncs_per_s: median(|row| Some(row.served?.write_path?.syncs() as f64 / row.seconds)),
             write_path: WritePathCounts::sum(rows().filter_map(|row| row.served?.write_path)),
             sync_wait_p99_ms: has_waits.then(|| waits.percentile_ms(0.99)),
-            write_amplification: median(amplification).or(stepped.map(|it| it.value)),
-            drive_bytes_per_s: median(|row| Some(amplification(row)? * row.rate())),
+            write_amplification: of_drive(amplification),
+            drive_bytes_per_s: of_drive(|row| Some(amplification(row)? * row.rate())),
             wear: Estimate::median(short.iter().filter_map(wear)).map(|it| it.value),
             exposed_records: rows().filter_map(exposed_records).reduce(f64::max),
             stored_mb_per_s: median(stored),
