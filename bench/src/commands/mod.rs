@@ -367,7 +367,7 @@ fn announce(testbed: &Testbed, experiment: &Experiment, hardware: Hardware) {
     let may_repeat = !experiment.wait_for_reports().is_zero();
     let more = match schedule.budget {
         _ if may_repeat => ", and longer if free page reporting disturbs trials",
-        Some(_) => " or less, unless one trial of each case needs longer",
+        Some(_) => " or less, unless the required trials need longer",
         None if has_backlog => ", and the backlog's time",
         None => "",
     };

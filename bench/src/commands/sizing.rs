@@ -216,6 +216,7 @@ pub fn trial_share(experiment: &Experiment, limits: RunLimits, left: u64) -> u64
         None => schedule.blocks.into(),
     };
     let most = |planned: &PlannedCase| {
+        let blocks = blocks.max(planned.trials_required.min(schedule.blocks).into());
         if plan.asks_about(&planned.case) { blocks } else { blocks.min(planned.trials_min.into()) }
     };
     let closed = plan.cases.iter().filter(|planned| planned.case.workload.is_closed_append());

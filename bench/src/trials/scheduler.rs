@@ -19,6 +19,8 @@ pub struct PlannedCase {
     pub span: TrialSpan,
     /// Number of trials that the case gets, whatever they show.
     pub trials_min: u32,
+    /// Number of trials that the case gets even if the budget is used up.
+    pub trials_required: u32,
     /// Cases are compared within a group, so a group's trials run consecutively.
     pub group: u32,
     /// True if the case would disturb the others, so that its blocks follow theirs.
@@ -27,7 +29,7 @@ pub struct PlannedCase {
 
 impl PlannedCase {
     pub fn new(case: Case, span: TrialSpan, trials_min: u32) -> Self {
-        Self { case, span, trials_min, group: 0, is_late: false }
+        Self { case, span, trials_min, trials_required: 0, group: 0, is_late: false }
     }
 }
 
@@ -109,6 +111,7 @@ impl<'a> BlockRunner<'a> {
                 }
             }
         }
+        self.complete_required(&mut keep)?;
         for _ in 0..RECHECK_BLOCKS_MAX {
             let chosen = recheck.map_or(Vec::new(), |choose| choose(&self.trials));
             let is_chosen = |at: &usize| chosen.contains(&self.plan.cases[*at].case);
@@ -128,6 +131,23 @@ impl<'a> BlockRunner<'a> {
         }
         self.bar.finish_and_clear();
         Ok(self.trials)
+    }
+
+    /// Runs the required trials for which the budget had no time.
+    fn complete_required(
+        &mut self,
+        keep: &mut impl FnMut(&Trial) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let budget = self.schedule.budget.take();
+        for block in 1..=self.schedule.blocks {
+            let is_required = |at: &usize| block <= self.plan.cases[*at].trials_required;
+            let order: Vec<usize> = (0..self.plan.cases.len()).filter(is_required).collect();
+            if order.is_empty() || !self.has_bytes(&order) || !self.block(order, block, keep)? {
+                break;
+            }
+        }
+        self.schedule.budget = budget;
+        Ok(())
     }
 
     /// Runs a trial of each of these cases. Returns false if it ended before the last one.

@@ -359,6 +359,18 @@ fn quick_ends_with_the_soak_of_its_own_peak() {
 }
 
 #[test]
+fn the_headline_of_quick_has_three_trials_even_if_the_budget_is_used_up() {
+    let rows = "drive write,one append,drive latency";
+    let flags = "--budget 10s --seconds-per-row 3 --max-write 8GiB --json --dir .".split(' ');
+    let words: Vec<_> = ["quick", "--rows", rows].into_iter().chain(flags).collect();
+    let output = bench(folder().path(), &words);
+    assert!(output.status.success(), "{}", stderr(&output));
+    let result: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let names = result["rows"].as_array().unwrap().iter().map(|it| &it["case"]["name"]);
+    assert!(names.filter(|name| **name == "drive write").count() >= 3, "{result}");
+}
+
+#[test]
 fn a_limit_that_leaves_no_meaningful_trial_gives_no_figure() {
     let words = "quick --rows raw --passes 1 --seconds-per-row 60 --max-write 8MiB --dir .";
     let output = bench(folder().path(), &words.split(' ').collect::<Vec<_>>());

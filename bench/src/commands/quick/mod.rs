@@ -32,6 +32,9 @@ use report::PeakReport;
 use rows::ROWS;
 
 const TRIALS: u32 = 7;
+/// The headline is a median of at least this many pairs, because a drive may change from one second
+/// to the next.
+const HEADLINE_TRIALS: u32 = 3;
 const BUDGET_S: f64 = 65.0;
 /// The default budget grows by this for each row with a fixed load.
 const FIXED_ROW_S: f64 = 2.0;
@@ -148,6 +151,9 @@ fn plan(flags: &QuickArgs, hardware: Hardware) -> TrialPlan {
             Some(PeakKind::Direct) => PeakKind::Durable as u32,
             kind => kind.map_or(own_group, |kind| kind as u32),
         };
+        if planned.group == PeakKind::Durable as u32 {
+            planned.trials_required = HEADLINE_TRIALS;
+        }
     }
     let mut plan = TrialPlan::new(cases, Vec::new());
     plan.compare("produce group 1K", "produce each 1K", Metric::Throughput);

@@ -161,7 +161,7 @@ pub fn search(
             }
             if kind != PeakKind::Os && plan.case(&load.at_own_depth().name).is_none() {
                 let like = plan.cases[0].clone();
-                plan.cases.push(PlannedCase { case: load.at_own_depth(), trials_min: 1, ..like });
+                plan.cases.push(once(load.at_own_depth(), &like));
             }
         }
         let mut candidates = load.ceilings();
@@ -185,6 +185,11 @@ pub fn search(
     peaks
 }
 
+/// Plans one trial of a case, beside those of `like`.
+fn once(case: Case, like: &PlannedCase) -> PlannedCase {
+    PlannedCase { group: like.group, ..PlannedCase::new(case, like.span, 1) }
+}
+
 /// Higher is better.
 pub fn score(kind: PeakKind, row: &TrialRow) -> f64 {
     match kind {
@@ -200,7 +205,7 @@ fn add_curves(peaks: &mut Peaks, plan: &mut TrialPlan, durable: PeakLoad, last: 
             return Some(like.case);
         }
         let case = load.case_named(&name);
-        plan.cases.push(PlannedCase { case: case.clone(), trials_min: 1, ..like });
+        plan.cases.push(once(case.clone(), &like));
         Some(case)
     };
     let small = peaks.rows[PeakKind::Small as usize].load;
