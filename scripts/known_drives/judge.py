@@ -23,7 +23,9 @@ PROCESS_BYTES = 64 << 20
 # On the drive of that check, a reader at full speed breaks this limit.
 REPLAY_P99 = "30ms"
 
-SLOW_SYNC = Drive(write_mb_per_s=30, sync_ms=10)
+# The loop device and FUSE add up to 2 ms to a synced append, which no truth here includes. The sync
+# must be long enough to make that small.
+SLOW_SYNC = Drive(write_mb_per_s=30, sync_ms=25)
 LOW_BANDWIDTH = Drive(write_mb_per_s=30)
 SMALL_CACHE = Drive(write_mb_per_s=30, cache_gb=2, cache_mb_per_s=120)
 SLOW_NEW_BLOCKS = Drive(write_mb_per_s=90, new_mb_per_s=30)
