@@ -28,12 +28,12 @@ kafka() {
 case $1 in
 quick) ask 'cached reads [0-9KMx ,.]+ MB/s .* cold reads [0-9KMx ,.]+ MB/s' quick --budget 20s --seconds-per-row 0.1 --max-write 2GiB ;;
 flush) ask 'group' flush --rate 200 --p99 2s --max-loss none --partitions 20 --budget 20s ;;
-hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 16MiB --rounds 1 ;;
+hotcold) ask ' hot [0-9].* cold [0-9]' hotcold --log 16MiB --rounds 1 --rate 1000 --batch 10 --connections 1 ;;
 tailing) ask '[Ss]ustained' run tailing --rate 200 --duration 12s ;;
 soak) ask '[Ss]ustained' soak --batch 250 --duration 15s --space 1GiB ;;
 amplification-is-the-servers) ask 'amplification was 1\.' soak --shards 1 --connections 2 --batch 100 --duration 5s --space 1GiB --flags='--flush os' ;;
 tls) ask 'TLS' run tls --rounds 1 --seconds 0.25 --max-write 512MiB ;;
 transactions) ask 'transaction' run transactions --rounds 1 ;;
-compare) ask 'old .* new' compare old=/run/bin/ringlog new=/run/bin/ringlog --rounds 1 ;;
+compare) ask 'old .* new' compare old=/run/bin/ringlog new=/run/bin/ringlog --rounds 1 --rate 1000 --batch 20 ;;
 kafka) kafka --partitions 20 --key 16 --batch 500 --seconds 2 ;;
 esac
