@@ -130,7 +130,10 @@ fn bomb(codec: Codec) -> Vec<u8> {
     };
     let endless = |len: usize| [&ENDLESS[..], &vec![0; len]].concat();
     match codec {
-        Codec::Gzip => [compressed(&ENDLESS), compressed(&vec![0; 10 << 20]).repeat(100)].concat(),
+        // A new batch is refused at the end of its first member, so that one exceeds the limit.
+        Codec::Gzip => {
+            [compressed(&endless(20 << 20)), compressed(&vec![0; 10 << 20]).repeat(98)].concat()
+        }
         Codec::Zstd => [compressed(&ENDLESS), compressed(&vec![0; 64 << 20]).repeat(160)].concat(),
         _ => compressed(&endless(20 << 20)),
     }

@@ -1,9 +1,11 @@
 //! A batch gets the same verdict, and yields the same records, uncompressed and in every codec,
 //! wherever its blocks end.
 
+use std::io::Write;
+
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use ringlog_engine::format::batch::{self, BatchHeader, Codec, HEADER_LEN, LENGTH_PREFIX};
+use ringlog_engine::format::batch::{self, Codec, HEADER_LEN};
 use ringlog_engine::format::builder::BatchBuilder;
 use ringlog_engine::format::codec::{self, CodecError};
 use ringlog_engine::format::record::records;
@@ -12,35 +14,35 @@ use ringlog_engine::format::unpack::{UnpackError, UnpackFault, Unpacker};
 use ringlog_engine::format::validate::{BatchLimits, InvalidBatch, Scratch, check_produce};
 
 use crate::support::limits;
+use crate::support::odd_batches::batch_of;
 
 const COMPRESSED: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 const LZ4_HEADER_LEN: usize = 7;
-const LZ4_END_MARK: [u8; 4] = [0; 4];
+const LZ4_END_MARK_LEN: usize = 4;
+const SNAPPY_HEADER_LEN: usize = 16;
 const LIMITS: BatchLimits = BatchLimits { message_bytes_max: usize::MAX, ..limits::LIMITS };
 
-/// Compresses each piece into blocks of its own. All codecs but lz4 allow concatenated streams.
+/// Compresses each piece into blocks of its own.
 fn payload<'a>(codec: Codec, pieces: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
     let stream = |piece: &[u8]| {
         let mut out = Vec::new();
         codec::compress(codec, None, piece, &mut out).expect("compresses");
         out
     };
-    let streams = pieces.chain([&[][..]]).map(stream);
-    if codec != Codec::Lz4 {
-        return streams.flatten().collect();
-    }
-    let mut frame = stream(&[])[..LZ4_HEADER_LEN].to_vec();
-    streams.for_each(|one| frame.extend(&one[LZ4_HEADER_LEN..one.len() - LZ4_END_MARK.len()]));
-    [&frame[..], &LZ4_END_MARK].concat()
-}
-
-fn batch_of(header: &BatchHeader, codec: Codec, payload: &[u8]) -> Vec<u8> {
-    let mut bytes = [&[0; HEADER_LEN], payload].concat();
-    let batch_length = (bytes.len() - LENGTH_PREFIX) as i32;
-    let attributes = header.attributes.with_codec(codec);
-    batch::write_header(&mut bytes, &BatchHeader { batch_length, attributes, ..*header }).unwrap();
-    batch::reseal(&mut bytes).expect("whole");
-    bytes
+    let (header_len, end_len) = match codec {
+        Codec::Gzip => {
+            let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            pieces.for_each(|piece| gzip.write_all(piece).and_then(|()| gzip.flush()).unwrap());
+            return gzip.finish().expect("compresses");
+        }
+        Codec::Snappy => (SNAPPY_HEADER_LEN, 0),
+        Codec::Lz4 => (LZ4_HEADER_LEN, LZ4_END_MARK_LEN),
+        Codec::None | Codec::Zstd => (0, 0),
+    };
+    let mut frame = stream(&[]);
+    let blocks = pieces.map(stream).flat_map(|one| one[header_len..one.len() - end_len].to_vec());
+    frame.splice(header_len..header_len, blocks);
+    frame
 }
 
 /// The readers of batches. They are reused, as in a server.
@@ -242,7 +244,6 @@ fn a_payload_that_is_cut_anywhere_is_refused() {
     }
 }
 
-/// librdkafka never gets past a key of the length -2, which Kafka takes for null.
 #[test]
 fn recompression_stores_unusual_but_valid_records_in_their_canonical_form() {
     let mut builder = BatchBuilder::new();
@@ -252,9 +253,7 @@ fn recompression_stores_unusual_but_valid_records_in_their_canonical_form() {
     for body in [
         &[0x80, 0, 0, 1, 2, b'A', 2, 0, 1][..],
         &[0, 0x80, 0, 0, 1, 2, b'A', 2, 0, 1],
-        &[0, 0, 0, 3, 2, b'A', 2, 0, 1],
-        &[0, 0, 0, 1, 0x82, 0x80, 0x80, 0x80, 0x10, b'A', 2, 0, 1],
-        &[0, 0, 0, 1, 2, b'A', 2, 0, 5],
+        &[0, 0, 0, 1, 0x82, 0x80, 0x80, 0x80, 0, b'A', 2, 0, 1],
     ] {
         let payload = payload(Codec::Gzip, [&[2 * body.len() as u8], body].into_iter());
         let got = Readers::new().read(&batch_of(&header, Codec::Gzip, &payload), &LIMITS);

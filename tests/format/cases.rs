@@ -650,9 +650,6 @@ fn snappy_framing_as_other_clients_write_it() {
     let plain = &batch_of(Codec::None, &[NOW; 9])[HEADER_LEN..];
     let raw = snap::raw::Encoder::new().compress_vec(plain).expect("compresses");
     assert!(check(&mut batch_around(Codec::Snappy, &raw, 9)).is_ok(), "one raw block");
-    let (left, right) = plain.split_at(50);
-    let joined = [compressed(Codec::Snappy, left), compressed(Codec::Snappy, right)].concat();
-    assert!(check(&mut batch_around(Codec::Snappy, &joined, 9)).is_ok(), "a header between blocks");
     let framed = compressed(Codec::Snappy, plain);
     assert_eq!(framed[..16], *b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01");
     let mut version_0 = framed.clone();

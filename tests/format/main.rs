@@ -7,6 +7,7 @@ mod golden_legacy;
 mod props;
 mod protocol;
 mod protocol_doc;
+mod readable;
 mod reencode;
 mod remote;
 #[path = "../support/mod.rs"]

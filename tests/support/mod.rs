@@ -16,6 +16,7 @@ pub mod log_capture;
 pub mod member;
 pub mod model_store;
 pub mod needs;
+pub mod odd_batches;
 pub mod one_shard;
 pub mod ports;
 pub mod process;

@@ -82,9 +82,7 @@ pub(super) fn plausible(bytes: &[u8], header: &BatchHeader) -> bool {
 
 /// Computes the CRC-32 of one complete message.
 pub(super) fn checksum(message: &[u8]) -> u32 {
-    let mut crc = flate2::Crc::new();
-    crc.update(message.get(CRC_FROM..).unwrap_or_default());
-    crc.sum()
+    crc32fast::hash(message.get(CRC_FROM..).unwrap_or_default())
 }
 
 /// The key and the value of a message; None stands for null.

@@ -52,7 +52,7 @@ impl batch::BatchRef<'_> {
 #[derive(Debug)]
 pub enum Checksum {
     Batch(Box<Crc32c>),
-    Message(Box<flate2::Crc>),
+    Message(Box<crc32fast::Hasher>),
 }
 
 impl Checksum {
@@ -83,7 +83,7 @@ impl Checksum {
     pub fn value(&self) -> u32 {
         match self {
             Checksum::Batch(crc) => crc.value(),
-            Checksum::Message(crc) => crc.sum(),
+            Checksum::Message(crc) => crc.clone().finalize(),
         }
     }
 }

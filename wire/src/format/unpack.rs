@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::batch::{
     BatchError, BatchHeader, BatchRef, Codec, MAGIC_V0, MAGIC_V1, RECORDS, TimestampType,
 };
-use super::codec::{CodecError, Decompressor, Workspace};
+use super::codec::{CodecError, Decompressor, Origin, Workspace};
 use super::legacy;
 use super::record::{self, Headers, Record, RecordError, RecordFault};
 use super::stored;
@@ -128,8 +128,13 @@ impl Unpacker {
         magic: i8,
     ) -> Result<Bytes<'a>, CodecError> {
         let bytes_max = if codec == Codec::None { u64::MAX } else { self.bytes_max };
-        let decoder =
-            Decompressor::of_magic(magic, codec, payload, bytes_max, &mut self.workspace)?;
+        let decoder = Decompressor::new(
+            Origin::Stored { magic },
+            codec,
+            payload,
+            bytes_max,
+            &mut self.workspace,
+        )?;
         self.joined.clear();
         Ok(Bytes { decoder, joined: &mut self.joined, begin: 0 })
     }

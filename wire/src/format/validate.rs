@@ -4,7 +4,7 @@
 //! time. `log::producers` checks sequence numbers later.
 
 use super::batch::{self, BatchError, BatchHeader, Codec, NO_TIMESTAMP, RECORDS, TimestampType};
-use super::codec::{CodecError, Decompressor, Workspace};
+use super::codec::{CodecError, Decompressor, Origin, Workspace};
 use super::record::{RecordError, RecordFault, RecordSummary, Source, walk, walk_source};
 use crate::errors::ErrorCode;
 
@@ -136,7 +136,9 @@ impl InvalidBatch {
             InvalidBatch::Codec(CodecError::Unknown { .. }) => {
                 ErrorCode::UnsupportedCompressionType
             }
-            InvalidBatch::Codec(CodecError::Broken { .. }) => ErrorCode::InvalidRecord,
+            InvalidBatch::Codec(CodecError::Broken { .. } | CodecError::Unreadable { .. }) => {
+                ErrorCode::InvalidRecord
+            }
             InvalidBatch::NoBatch(_)
             | InvalidBatch::SeveralBatches
             | InvalidBatch::BaseOffset(_)
@@ -290,7 +292,8 @@ fn walk_compressed(
     copy: Option<&mut Vec<u8>>,
 ) -> Result<RecordSummary, InvalidBatch> {
     let bytes_max = limits.decompressed_bytes_max;
-    let decoder = Decompressor::new(codec, payload, bytes_max, &mut scratch.workspace);
+    let decoder =
+        Decompressor::new(Origin::Produced, codec, payload, bytes_max, &mut scratch.workspace);
     let mut source = StreamSource { decoder: decoder.map_err(InvalidBatch::Codec)?, copy };
     let walked = walk_source(&mut source, header.records_count, header.base_timestamp);
     scratch.decompressed_bytes += source.decoder.produced();

@@ -1,5 +1,6 @@
-//! gzip as Kafka reads it: members may be concatenated, and trailing bytes are ignored. `sirocco`
-//! handles each member, and rejects the same data as zlib, which Kafka uses.
+//! gzip as Kafka reads it: members may be concatenated, and trailing bytes are ignored. A new batch
+//! must be one member, because librdkafka reads no more. `sirocco` handles each member, and rejects
+//! the same data as zlib, which both use.
 
 use std::cell::Cell;
 use std::io;
@@ -8,7 +9,7 @@ use sirocco::Format;
 use sirocco::deflate::{Encoder, Flush, Level};
 use sirocco::inflate::{Decoder, MIN_BUFFER_LEN};
 
-use super::{Block, CodecError, STEP_BYTES, space_of, with_kept};
+use super::{Block, CodecError, Origin, STEP_BYTES, space_of, with_kept};
 use crate::format::batch::Codec;
 
 /// The first bytes of each member: the magic number, and 8 for the deflate method.
@@ -17,6 +18,8 @@ const MAGIC: [u8; 3] = [0x1f, 0x8b, 8];
 const TRAILER_LEN: usize = 8;
 
 const BROKEN: CodecError = CodecError::Broken { codec: Codec::Gzip };
+const SEVERAL_MEMBERS: CodecError =
+    CodecError::Unreadable { codec: Codec::Gzip, why: "bytes follow its first member" };
 
 const _: () = assert!(STEP_BYTES >= MIN_BUFFER_LEN);
 
@@ -30,13 +33,18 @@ pub(super) struct GzipReader<'a> {
     rest: Option<&'a [u8]>,
     /// The position of the member's next output in the buffer, behind its history.
     end: usize,
+    origin: Origin,
 }
 
 impl<'a> GzipReader<'a> {
-    pub(super) fn new(payload: &'a [u8], context: &'a mut Context) -> GzipReader<'a> {
+    pub(super) fn new(
+        payload: &'a [u8],
+        origin: Origin,
+        context: &'a mut Context,
+    ) -> GzipReader<'a> {
         let decoder = context.0.get_or_insert_with(|| Box::new(Decoder::new(Format::Gzip)));
         decoder.reset();
-        GzipReader { decoder, rest: Some(payload), end: 0 }
+        GzipReader { decoder, rest: Some(payload), end: 0, origin }
     }
 
     pub(super) fn next_block(
@@ -53,6 +61,9 @@ impl<'a> GzipReader<'a> {
         let is_last = rest.len() <= TRAILER_LEN;
         let input = if is_last { rest } else { rest.split_at(rest.len() - TRAILER_LEN).0 };
         let step = self.decoder.decompress(input, space, is_last).map_err(|_| BROKEN)?;
+        if step.done && step.consumed < rest.len() && self.origin == Origin::Produced {
+            return Err(SEVERAL_MEMBERS);
+        }
         let output = self.end..self.end + step.output.len();
         self.end = if step.done { 0 } else { output.end };
         self.rest = rest.get(step.consumed..).filter(|it| !step.done || it.starts_with(&MAGIC));

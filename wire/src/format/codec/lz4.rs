@@ -1,15 +1,17 @@
 //! LZ4 frames as Kafka reads and writes them. Blocks must be independent, and the header checksum
 //! must match, except in magic 0, where Kafka computed it wrongly.
 //!
-//! `lz4rip` decompresses the blocks, and `lz4_flex` compresses them. The latter's frame reader is
-//! not used, because it accepts linked blocks and frames truncated at a block boundary.
+//! The frame reader of `lz4_flex` is not used, because it accepts linked blocks and frames
+//! truncated at a block boundary.
 
+use std::hash::Hasher;
 use std::io;
 
 use twox_hash::XxHash32;
 
-use super::{Block, CodecError, space_of};
-use crate::format::batch::Codec;
+use super::lz4_block::{self, BROKEN, unreadable};
+use super::{Block, CodecError, Origin};
+use crate::format::batch::MAGIC_V0;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 /// The header of the frames written here: version 1, independent blocks of 64 KiB, no checksums.
@@ -18,8 +20,6 @@ const BLOCK_LEN: usize = 64 * 1024;
 const END_MARK: [u8; 4] = [0; 4];
 /// This bit in a block's size field means that the block is not compressed.
 const STORED_BIT: u32 = 1 << 31;
-/// The maximum expansion ratio of an LZ4 block.
-const EXPANSION_MAX: usize = 255;
 
 const VERSION_MASK: u8 = 0b1100_0000;
 const VERSION_1: u8 = 0b0100_0000;
@@ -29,14 +29,49 @@ const CONTENT_SIZE: u8 = 0b0000_1000;
 const CONTENT_CHECKSUM: u8 = 0b0000_0100;
 const RESERVED_OR_DICTIONARY: u8 = 0b0000_0011;
 
-const BROKEN: CodecError = CodecError::Broken { codec: Codec::Lz4 };
-
 pub(super) struct Lz4Reader<'a> {
     rest: &'a [u8],
     block_len_max: usize,
     block_checksum: bool,
     content_checksum: bool,
     finished: bool,
+    /// `None` for stored data, which is read without these checks.
+    content: Option<Content>,
+}
+
+/// What the blocks of a new batch have yielded so far. librdkafka holds the frame's content size
+/// and checksum against that, although Java ignores both.
+struct Content {
+    /// 0 if the frame declares no size.
+    declared_len: u64,
+    len: u64,
+    hash: Option<XxHash32>,
+    has_empty_block: bool,
+}
+
+impl Content {
+    fn add(&mut self, block: &[u8]) -> Result<(), CodecError> {
+        // Java takes an empty block for the end.
+        if self.has_empty_block {
+            return Err(unreadable("a block before the last one is empty"));
+        }
+        self.has_empty_block = block.is_empty();
+        self.len += block.len() as u64;
+        self.hash.iter_mut().for_each(|hash| hash.write(block));
+        Ok(())
+    }
+
+    fn finish(&self, checksum: Option<u32>, rest: &[u8]) -> Result<(), CodecError> {
+        if ![0, self.len].contains(&self.declared_len) {
+            Err(unreadable("its content size is wrong"))
+        } else if self.hash.as_ref().map(XxHash32::finish_32) != checksum {
+            Err(unreadable("its content checksum is wrong"))
+        } else if !rest.is_empty() {
+            Err(unreadable("bytes follow its frame"))
+        } else {
+            Ok(())
+        }
+    }
 }
 
 fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], CodecError> {
@@ -46,8 +81,8 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], CodecError> {
 }
 
 impl<'a> Lz4Reader<'a> {
-    /// Reads the frame header. `check_header` verifies its checksum, and must be false for magic 0.
-    pub(super) fn new(payload: &'a [u8], check_header: bool) -> Result<Self, CodecError> {
+    /// Reads the frame header.
+    pub(super) fn new(payload: &'a [u8], origin: Origin) -> Result<Self, CodecError> {
         let mut rest = payload;
         if take::<4>(&mut rest)? != MAGIC {
             return Err(BROKEN);
@@ -62,26 +97,32 @@ impl<'a> Lz4Reader<'a> {
             id @ 4..=7 if legal => 1usize << (8 + 2 * id),
             _ => return Err(BROKEN),
         };
-        let mut described = 2;
+        let (mut described, mut declared_len) = (2, 0);
         if flags & CONTENT_SIZE != 0 {
-            take::<8>(&mut rest)?; // the declared size is not needed
+            declared_len = u64::from_le_bytes(take::<8>(&mut rest)?);
             described += 8;
         }
         let hash = XxHash32::oneshot(0, descriptor.get(..described).ok_or(BROKEN)?);
         let [checksum] = take::<1>(&mut rest)?;
-        if check_header && checksum != (hash >> 8) as u8 {
+        if origin != (Origin::Stored { magic: MAGIC_V0 }) && checksum != (hash >> 8) as u8 {
             return Err(BROKEN);
         }
+        let content_checksum = flags & CONTENT_CHECKSUM != 0;
+        let content = (origin == Origin::Produced).then(|| {
+            let hash = content_checksum.then(|| XxHash32::with_seed(0));
+            Content { declared_len, len: 0, hash, has_empty_block: false }
+        });
         Ok(Lz4Reader {
             rest,
             block_len_max,
             block_checksum: flags & BLOCK_CHECKSUM != 0,
-            content_checksum: flags & CONTENT_CHECKSUM != 0,
+            content_checksum,
             finished: false,
+            content,
         })
     }
 
-    /// Reads the next block or the end mark. Trailing bytes are ignored, as in Kafka.
+    /// Reads the next block or the end mark.
     pub(super) fn next_block(
         &mut self,
         buffer: &mut Vec<u8>,
@@ -91,9 +132,9 @@ impl<'a> Lz4Reader<'a> {
         }
         let size = u32::from_le_bytes(take::<4>(&mut self.rest)?);
         if size == 0 {
-            if self.content_checksum {
-                // As in Kafka, this checksum is not checked: the batch has its own CRC.
-                take::<4>(&mut self.rest)?;
+            let checksum = self.content_checksum.then(|| take::<4>(&mut self.rest)).transpose()?;
+            if let Some(content) = &self.content {
+                content.finish(checksum.map(u32::from_le_bytes), self.rest)?;
             }
             self.finished = true;
             return Ok(None);
@@ -111,11 +152,16 @@ impl<'a> Lz4Reader<'a> {
             }
         }
         if size & STORED_BIT != 0 {
+            self.content.as_mut().map_or(Ok(()), |content| content.add(bytes))?;
             return Ok(Some(Block::Stored(bytes)));
         }
-        let space = space_of(buffer, self.block_len_max.min(len * EXPANSION_MAX));
-        let end = lz4rip_decode::decompress_into(bytes, space).map_err(|_| BROKEN)?;
-        Ok(Some(Block::Decoded(0..end)))
+        let Some(content) = &mut self.content else {
+            let range = lz4_block::decompress(bytes, self.block_len_max, buffer)?;
+            return Ok(Some(Block::Decoded(range)));
+        };
+        let range = lz4_block::decompress_strictly(bytes, self.block_len_max, buffer)?;
+        content.add(buffer.get(range.clone()).unwrap_or_default())?;
+        Ok(Some(Block::Decoded(range)))
     }
 }
 

@@ -3,9 +3,13 @@
 //! To withstand decompression bombs, no allocation trusts a declared size: a block buffer is
 //! bounded by the codec's maximum expansion, zstd's window by [`ZSTD_WINDOW_LOG_MAX`], and the
 //! output by the caller's `bytes_max`.
+//!
+//! Stored data is read as leniently as the decoders allow. A new batch must also be readable by
+//! Kafka's Java consumer and by librdkafka, because they never get past a batch that is not.
 
 mod gzip;
 mod lz4;
+mod lz4_block;
 mod snappy;
 mod zstd;
 
@@ -14,15 +18,17 @@ use std::io::{self, Read};
 use std::ops::Range;
 use std::thread::LocalKey;
 
-use crate::format::batch::{Codec, MAGIC_V0, MAGIC_V2};
+use crate::format::batch::{Codec, MAGIC_V2};
 use gzip::GzipReader;
 use lz4::Lz4Reader;
 use snappy::SnappyReader;
 
 pub use self::zstd::ZSTD_WINDOW_LOG_MAX;
 
-/// A block buffer that has grown beyond this many bytes is freed before the next batch.
+/// A block buffer that has grown beyond this many bytes is freed before the next batch, unless that
+/// would need it again if it expanded by [`EXPANSION_KEPT`].
 const BLOCK_KEPT_MAX: usize = 1 << 20;
+const EXPANSION_KEPT: usize = 16;
 
 /// gzip and zstd decompress this many bytes at a time, which stay in the CPU's cache until they are
 /// read. The other codecs decompress one of the producer's blocks.
@@ -35,6 +41,12 @@ pub enum CodecError {
     Unknown { id: u8 },
     #[error("the {} data is damaged or incomplete", codec.name())]
     Broken { codec: Codec },
+    #[error(
+        "Kafka's consumers could not read this {} data, because {why}: fix the producer's encoder, \
+         or choose another codec",
+        codec.name()
+    )]
+    Unreadable { codec: Codec, why: &'static str },
     #[error("the data expands to more than the allowed {bytes_max} bytes")]
     TooLarge { bytes_max: u64 },
 }
@@ -43,6 +55,16 @@ impl From<CodecError> for io::Error {
     fn from(error: CodecError) -> io::Error {
         io::Error::new(io::ErrorKind::InvalidData, error)
     }
+}
+
+/// Where a payload comes from, which decides how strictly it is read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Origin {
+    /// A producer has sent it, so it can still be refused.
+    Produced,
+    /// It is in a log, in a batch or message of this magic. In magic 0, LZ4 frames have a wrong
+    /// header checksum (KAFKA-3160), and before magic 2 there was no zstd.
+    Stored { magic: i8 },
 }
 
 /// Decompression buffers, reused across batches. A shard or reader needs only one.
@@ -92,35 +114,28 @@ enum Stream<'a> {
 }
 
 impl<'a> Decompressor<'a> {
-    /// Opens the payload of a record batch.
+    /// Opens the payload of a batch or message.
     pub fn new(
+        origin: Origin,
         codec: Codec,
         payload: &'a [u8],
         bytes_max: u64,
         workspace: &'a mut Workspace,
     ) -> Result<Decompressor<'a>, CodecError> {
-        Decompressor::of_magic(MAGIC_V2, codec, payload, bytes_max, workspace)
-    }
-
-    /// Opens the payload of a batch or message of any `magic`. In messages of magic 0, LZ4 frames
-    /// have a wrong header checksum (KAFKA-3160), and before magic 2 there was no zstd.
-    pub fn of_magic(
-        magic: i8,
-        codec: Codec,
-        payload: &'a [u8],
-        bytes_max: u64,
-        workspace: &'a mut Workspace,
-    ) -> Result<Decompressor<'a>, CodecError> {
-        if workspace.block.capacity() > BLOCK_KEPT_MAX {
+        if workspace.block.capacity() > BLOCK_KEPT_MAX.max(payload.len() * EXPANSION_KEPT) {
             workspace.block = Vec::new();
         }
         let stream = match codec {
             Codec::None => Stream::Plain(Some(payload)),
-            Codec::Gzip => Stream::Gzip(GzipReader::new(payload, &mut workspace.gzip)),
-            Codec::Snappy => Stream::Snappy(SnappyReader::new(payload, bytes_max)?),
-            Codec::Lz4 => Stream::Lz4(Lz4Reader::new(payload, magic != MAGIC_V0)?),
-            Codec::Zstd if magic < MAGIC_V2 => return Err(CodecError::Unknown { id: codec.id() }),
-            Codec::Zstd => Stream::Zstd(zstd::ZstdReader::new(payload, &mut workspace.zstd)?),
+            Codec::Gzip => Stream::Gzip(GzipReader::new(payload, origin, &mut workspace.gzip)),
+            Codec::Snappy => Stream::Snappy(SnappyReader::new(payload, origin, bytes_max)?),
+            Codec::Lz4 => Stream::Lz4(Lz4Reader::new(payload, origin)?),
+            Codec::Zstd if matches!(origin, Origin::Stored { magic: ..MAGIC_V2 }) => {
+                return Err(CodecError::Unknown { id: codec.id() });
+            }
+            Codec::Zstd => {
+                Stream::Zstd(zstd::ZstdReader::new(payload, origin, &mut workspace.zstd)?)
+            }
         };
         let (buffer, unread) = (&mut workspace.block, Block::Stored(&[]));
         Ok(Decompressor { stream, buffer, unread, bytes_max, produced: 0 })
@@ -212,7 +227,8 @@ pub fn decompress(
     workspace: &mut Workspace,
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
-    let mut decoder = Decompressor::new(codec, payload, bytes_max, workspace)?;
+    let origin = Origin::Stored { magic: MAGIC_V2 };
+    let mut decoder = Decompressor::new(origin, codec, payload, bytes_max, workspace)?;
     while let len @ 1.. = decoder.fill()?.len() {
         out.extend_from_slice(decoder.consume(len));
     }

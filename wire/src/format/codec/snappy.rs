@@ -6,7 +6,7 @@ use std::io;
 
 use snap::raw::{Decoder, Encoder};
 
-use super::{Block, CodecError, space_of, with_kept};
+use super::{Block, CodecError, Origin, space_of, with_kept};
 use crate::format::batch::Codec;
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
@@ -18,22 +18,32 @@ const BLOCK_LEN: usize = 32 * 1024;
 const EXPANSION_MAX: u64 = 22;
 
 const BROKEN: CodecError = CodecError::Broken { codec: Codec::Snappy };
+/// librdkafka takes a second header for the length of a block.
+const SEVERAL_STREAMS: CodecError =
+    CodecError::Unreadable { codec: Codec::Snappy, why: "it has more than one header" };
 
 pub(super) struct SnappyReader<'a> {
     rest: &'a [u8],
     /// True if there is no header. The whole payload is then one block.
     raw: bool,
+    /// The number of headers that may still come.
+    headers_left: usize,
     /// The largest block that is accepted, in uncompressed bytes.
     bytes_max: u64,
 }
 
 impl<'a> SnappyReader<'a> {
-    pub(super) fn new(payload: &'a [u8], bytes_max: u64) -> Result<SnappyReader<'a>, CodecError> {
+    pub(super) fn new(
+        payload: &'a [u8],
+        origin: Origin,
+        bytes_max: u64,
+    ) -> Result<SnappyReader<'a>, CodecError> {
         if payload.is_empty() {
             return Err(BROKEN);
         }
         let raw = payload.len() < HEADER_LEN || !payload.starts_with(&MAGIC);
-        Ok(SnappyReader { rest: payload, raw, bytes_max })
+        let headers_left = if origin == Origin::Produced { 1 } else { usize::MAX };
+        Ok(SnappyReader { rest: payload, raw, headers_left, bytes_max })
     }
 
     /// Decompresses the next block. An impossible declared size is rejected before allocating.
@@ -61,6 +71,7 @@ impl<'a> SnappyReader<'a> {
             return Ok((!all.is_empty()).then_some(all));
         }
         while self.rest.starts_with(&MAGIC) {
+            self.headers_left = self.headers_left.checked_sub(1).ok_or(SEVERAL_STREAMS)?;
             let (header, rest) = self.rest.split_first_chunk::<HEADER_LEN>().ok_or(BROKEN)?;
             let [_, _, _, _, _, _, _, _, a, b, c, d, ..] = *header;
             if i32::from_be_bytes([a, b, c, d]) < VERSION {

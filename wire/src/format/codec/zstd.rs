@@ -18,13 +18,15 @@ mod engine {
     };
 
     use crate::format::batch::Codec;
-    use crate::format::codec::{Block, CodecError, STEP_BYTES, space_of, with_kept};
+    use crate::format::codec::{Block, CodecError, Origin, STEP_BYTES, space_of, with_kept};
 
     /// A decompression context that has grown beyond this many bytes is freed before the next
     /// batch.
     const KEPT_MAX: usize = 16 << 20;
     /// A thread keeps a compression context of up to this size, which the default level fits.
     const ENCODER_KEPT_MAX: usize = 2 << 20;
+    /// This flag of a frame's header means that the window is the whole content.
+    const SINGLE_SEGMENT: u8 = 1 << 5;
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
@@ -37,11 +39,15 @@ mod engine {
         rest: &'a [u8],
         /// True if a frame is complete, and the next has not begun.
         is_between_frames: bool,
+        /// True if the next byte begins a frame.
+        is_at_header: bool,
+        origin: Origin,
     }
 
     impl<'a> ZstdReader<'a> {
         pub fn new(
             payload: &'a [u8],
+            origin: Origin,
             context: &'a mut Context,
         ) -> Result<ZstdReader<'a>, CodecError> {
             let context = &mut context.0;
@@ -56,7 +62,13 @@ mod engine {
             context.reset(ResetDirective::SessionOnly).map_err(|_| BROKEN)?;
             let window = DParameter::WindowLogMax(super::ZSTD_WINDOW_LOG_MAX);
             context.set_parameter(window).map_err(|_| BROKEN)?;
-            Ok(ZstdReader { context, rest: payload, is_between_frames: false })
+            Ok(ZstdReader {
+                context,
+                rest: payload,
+                is_between_frames: false,
+                is_at_header: true,
+                origin,
+            })
         }
 
         pub fn next_block(
@@ -66,10 +78,22 @@ mod engine {
             if self.is_between_frames && self.rest.is_empty() {
                 return Ok(None);
             }
-            let mut input = InBuffer::around(self.rest);
+            // Given a whole frame that declares its size, libzstd ignores its window. Java's
+            // consumer reads in pieces and needs that window, so such a header goes in pieces.
+            let mut input = InBuffer::around(match self.rest.first_chunk::<5>() {
+                Some(start @ [.., flags])
+                    if self.is_at_header
+                        && self.origin == Origin::Produced
+                        && flags & SINGLE_SEGMENT == 0 =>
+                {
+                    start
+                }
+                _ => self.rest,
+            });
             let mut output = OutBuffer::around(space_of(buffer, STEP_BYTES));
             let wanted = self.context.decompress_stream(&mut output, &mut input);
             self.is_between_frames = wanted.map_err(|_| BROKEN)? == 0;
+            self.is_at_header = self.is_between_frames;
             if input.pos() == 0 && output.pos() == 0 && !self.is_between_frames {
                 return Err(BROKEN); // the payload ends inside a frame
             }
@@ -114,7 +138,7 @@ mod engine {
     use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
     use crate::format::batch::Codec;
-    use crate::format::codec::{Block, CodecError, STEP_BYTES, space_of};
+    use crate::format::codec::{Block, CodecError, Origin, STEP_BYTES, space_of};
 
     const BROKEN: CodecError = CodecError::Broken { codec: Codec::Zstd };
 
@@ -123,20 +147,40 @@ mod engine {
     #[derive(Default)]
     pub struct Context;
 
-    pub struct ZstdReader<'a>(Box<StreamingDecoder<&'a [u8], FrameDecoder>>);
+    /// The decoder of the current frame, whose source is the rest of the payload.
+    pub struct ZstdReader<'a>(Option<Box<Frame<'a>>>);
+
+    type Frame<'a> = StreamingDecoder<&'a [u8], FrameDecoder>;
+
+    /// Opens the first frame that is not skippable, if there is one.
+    fn open(mut rest: &[u8]) -> Result<Option<Box<Frame<'_>>>, CodecError> {
+        while let [0x50..=0x5f, 0x2a, 0x4d, 0x18, a, b, c, d, ref content @ ..] = *rest {
+            rest = content.get(u32::from_le_bytes([a, b, c, d]) as usize..).ok_or(BROKEN)?;
+        }
+        let window_max = 1 << super::ZSTD_WINDOW_LOG_MAX;
+        let frame = (!rest.is_empty()).then(|| Frame::new_with_max_window_size(rest, window_max));
+        Ok(frame.transpose().map_err(|_| BROKEN)?.map(Box::new))
+    }
 
     impl<'a> ZstdReader<'a> {
-        pub fn new(payload: &'a [u8], _: &'a mut Context) -> Result<ZstdReader<'a>, CodecError> {
-            let decoder = StreamingDecoder::new(payload).map_err(|_| BROKEN)?;
-            Ok(ZstdReader(Box::new(decoder)))
+        pub fn new(
+            payload: &'a [u8],
+            _: Origin,
+            _: &'a mut Context,
+        ) -> Result<ZstdReader<'a>, CodecError> {
+            if payload.is_empty() { Err(BROKEN) } else { open(payload).map(ZstdReader) }
         }
 
         pub fn next_block(
             &mut self,
             buffer: &mut Vec<u8>,
         ) -> Result<Option<Block<'a>>, CodecError> {
-            let len = self.0.read(space_of(buffer, STEP_BYTES)).map_err(|_| BROKEN)?;
-            Ok((len > 0).then_some(Block::Decoded(0..len)))
+            let Some(frame) = &mut self.0 else { return Ok(None) };
+            let len = frame.read(space_of(buffer, STEP_BYTES)).map_err(|_| BROKEN)?;
+            if len == 0 {
+                self.0 = open(frame.get_ref())?;
+            }
+            Ok(Some(Block::Decoded(0..len)))
         }
     }
 
@@ -158,6 +202,15 @@ mod tests {
         let mut all = Vec::new();
         decompress(Codec::Zstd, frame, u64::MAX, &mut Workspace::new(), &mut all).ok()?;
         Some(all)
+    }
+
+    #[test]
+    fn all_frames_of_a_batch_are_read_as_by_the_server() {
+        let frame = |bytes: &[u8]| ::zstd::bulk::compress(bytes, 3).unwrap();
+        let skippable = b"\x53\x2a\x4d\x18\x02\0\0\0ab".to_vec();
+        let frames = [&skippable[..], &frame(b"one"), &frame(b""), &skippable, &frame(b"two")];
+        assert_eq!(read(&frames.concat()).as_deref(), Some(&b"onetwo"[..]));
+        assert_eq!(read(&[&frame(b"one"), &skippable[..9]].concat()), None);
     }
 
     fn data() -> impl Strategy<Value = Vec<u8>> {

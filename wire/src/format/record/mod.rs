@@ -17,6 +17,8 @@ pub enum RecordFault {
     Varint,
     #[error("its length {length} is negative")]
     Length { length: i32 },
+    #[error("a field has the length {length}, but only -1 stands for null")]
+    FieldLength { length: i32 },
     #[error("it declares {declared} bytes and has {actual}")]
     LengthMismatch { declared: u64, actual: u64 },
     #[error("its offset delta is {got}, expected {want}")]

@@ -115,7 +115,11 @@ fn whole_record(block: &mut &[u8], index: i32) -> Option<Seen> {
     Some(Seen { timestamp_delta: varint::zigzag_i64(timestamp), key_is_null })
 }
 
-/// The fast path leaves out the longest varints, whose last byte has bits that must be dropped.
+/// This is the length -1 in zigzag form. Java takes any negative length for null, but librdkafka
+/// does not.
+const NULL: u64 = 1;
+
+/// The fast path leaves out the longest varints, whose last byte may have too many bits.
 const SHORT_LEN_MAX: usize = VARINT_LEN_MAX - 1;
 
 /// Returns the varint at `at` in zigzag form, and the position behind it. That form is twice the
@@ -144,20 +148,17 @@ fn is_negative(zigzagged: u64) -> bool {
 #[inline(always)]
 fn skip_field(record: &[u8], at: usize) -> Option<(bool, usize)> {
     let (len, at) = zigzagged::<SHORT_LEN_MAX>(record, at)?;
-    Some(if is_negative(len) { (true, at) } else { (false, at + (len / 2) as usize) })
+    (len == NULL || !is_negative(len)).then_some((len == NULL, at + (len / 2) as usize))
 }
 
 /// Returns true only if `BatchBuilder` would write these valid records in the same bytes: with the
-/// shortest varints, -1 for null, no attributes, and timestamps that count from the first one.
+/// shortest varints, no attributes, and timestamps that count from the first one.
 pub(in crate::format) fn is_canonical(records: &[u8]) -> bool {
     let varint = |at| {
         let (raw, end) = zigzagged::<SHORT_LEN_MAX>(records, at)?;
         (end == at + 1 || *records.get(end - 1)? != 0).then_some((raw, end))
     };
-    let field = |at| {
-        let (len, at) = varint(at)?;
-        (len == 1 || !is_negative(len)).then_some(at + (len / 2) as usize)
-    };
+    let field = |at| varint(at).map(|(len, at)| at + (len / 2) as usize);
     let next_record = |start: &usize| {
         let (length, begin) = varint(*start)?;
         let (timestamp_delta, at) = varint(begin + 1)?;
@@ -215,12 +216,19 @@ impl<S: Source> Cursor<'_, S> {
 
     /// Skips a length-prefixed field. Returns false if it is null.
     fn field(&mut self) -> Result<bool, S::Error> {
-        let Ok(len) = usize::try_from(self.varint()?) else { return Ok(false) };
-        self.skip(len).map(|()| true)
+        match self.varint()? {
+            -1 => Ok(false),
+            length @ ..-1 => Err(RecordFault::FieldLength { length }.into()),
+            len => self.skip(len as usize).map(|()| true),
+        }
     }
 
     fn varint(&mut self) -> Result<i32, S::Error> {
         let (bytes, len) = self.groups::<VARINT_LEN_MAX>()?;
+        // Java drops the bits beyond the 32nd, but librdkafka reads them.
+        if let [.., 0x10..=0xff] = bytes {
+            return Err(RecordFault::Varint.into());
+        }
         Ok(varint::decode_i32(bytes.split_at(len).0).map_err(RecordFault::from)?.0)
     }
 
