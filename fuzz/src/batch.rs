@@ -1,5 +1,7 @@
 //! Fuzz test of record batches, with all codecs: as a producer sends them, and as a log holds them.
 
+use std::io::Read;
+
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
 use ringlog_engine::format::batch::{self, Codec, HEADER_LEN, LENGTH_PREFIX, scan};
@@ -58,7 +60,11 @@ fn stored(bytes: &[u8]) {
         let mut plain = Vec::new();
         let Some(codec) = found.header.codec() else { continue };
         let payload = found.payload();
-        if decompress(codec, payload, PLAIN_BYTES_MAX, &mut workspace, &mut plain).is_err() {
+        let read = decompress(codec, payload, PLAIN_BYTES_MAX, &mut workspace, &mut plain);
+        if codec == Codec::Gzip {
+            same_as_zlib(payload, read.is_ok().then_some(&plain));
+        }
+        if read.is_err() {
             continue;
         }
         assert!(plain.len() as u64 <= PLAIN_BYTES_MAX, "more than the bound");
@@ -66,6 +72,22 @@ fn stored(bytes: &[u8]) {
         assert!(decoded <= plain.len(), "a record of no bytes");
     }
     dumped(bytes);
+}
+
+/// The gzip decoder is young, so it must agree with zlib-rs on the content, and on what is damaged.
+fn same_as_zlib(mut payload: &[u8], ours: Option<&Vec<u8>>) {
+    let mut theirs = Vec::new();
+    let is_valid = loop {
+        let member = flate2::bufread::GzDecoder::new(&mut payload);
+        let read = member.take(PLAIN_BYTES_MAX + 1).read_to_end(&mut theirs);
+        if read.is_err() || theirs.len() as u64 > PLAIN_BYTES_MAX {
+            break false;
+        }
+        if !payload.starts_with(&[0x1f, 0x8b, 8]) {
+            break true;
+        }
+    };
+    assert!(ours == is_valid.then_some(&theirs), "zlib-rs differs, and says valid: {is_valid}");
 }
 
 /// Dumps the bytes as a log. Each byte must belong to a batch or to a range reported as bad.
