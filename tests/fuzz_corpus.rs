@@ -229,9 +229,10 @@ fn make_the_seeds() {
     }
 }
 
-/// The example frames of `docs/protocol.md`.
+/// The example frames of the protocol's two pages.
 fn frames() -> Seeds {
-    let page = fs::read_to_string(root().join("docs/protocol.md")).expect("readable");
+    let read = |path| fs::read_to_string(root().join(path)).expect("readable");
+    let page = read("docs/protocol.md") + &read("docs/reference/protocol.md");
     let mut seeds = Seeds("frame", BTreeSet::new());
     let mut lines = page.lines();
     while let Some(line) = lines.next() {

@@ -30,6 +30,7 @@ mod paths;
 mod pipes;
 mod privacy;
 mod produce;
+mod python_client;
 mod rebuild;
 mod remote;
 mod repair;

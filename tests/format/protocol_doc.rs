@@ -1,5 +1,5 @@
-//! `docs/protocol.md` and the code agree: every example of the page can be decoded and gives the
-//! same bytes when encoded, every message has an example, and the tables are complete.
+//! The protocol's two pages and the code agree: every example can be decoded and gives the same
+//! bytes when encoded, every message has an example, and the tables are complete.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,10 @@ use ringlog_wire::protocol::transactions::EndTransactionRequest;
 use ringlog_wire::protocol::{Message, Request};
 use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
-const PAGE: &str = include_str!("../../docs/protocol.md");
+const PAGE: &str = concat!(
+    include_str!("../../docs/protocol.md"),
+    include_str!("../../docs/reference/protocol.md")
+);
 const ID: [u8; 16] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
 const HANDLE: Handle = Handle(0x0001_0005);
 const TIME: i64 = 1_700_000_000_000;
@@ -450,11 +453,13 @@ fn rows(cells: usize) -> impl Iterator<Item = Vec<&'static str>> {
 
 #[test]
 fn the_error_table_is_complete() {
+    // Only Kafka's protocol has these.
+    const NOT_SENT: [i16; 13] = [6, 7, 19, 33, 41, 43, 46, 52, 54, 78, 89, 100, 103];
     let listed: Vec<(i16, &str)> =
         rows(3).filter_map(|row| Some((row[0].parse().ok()?, row[1]))).collect();
     let known: Vec<(i16, &str)> = ErrorCode::ALL
         .iter()
-        .filter(|code| **code != ErrorCode::None)
+        .filter(|code| **code != ErrorCode::None && !NOT_SENT.contains(&code.code()))
         .map(|code| (code.code(), code.name()))
         .collect();
     assert_eq!(listed, known);
