@@ -135,6 +135,8 @@ check_service() { # SETTING...
   ! grep -E 'WARN|ERROR' "$WORK/log" || fail "the server complains under the unit"
   ctl reset-failed ringlog
   start_service "$@" RINGLOG_COMPACTION_INTERVAL=100ms
+  # A cold read makes system calls of its own.
+  sync && find "/var/lib/ringlog/$topic"-* -name '*.log' -exec dd if={} iflag=nocache count=0 status=none \;
   ringlog consume $topic --group g | sort -n | cmp - "$WORK/input" || fail "records differ"
   for _ in {1..300}; do
     ctl is-active --quiet ringlog || fail "the server died: $(ctl show ringlog -p ExecMainStatus)"
