@@ -81,6 +81,9 @@ impl Sources {
     }
 }
 
+/// A Kafka broker's `server.properties` has at least one of these keys.
+const BROKER_KEYS: [&str; 4] = ["log.dir", "listeners", "node.id", "broker.id"];
+
 /// A line number, counted from 1, and a message.
 type LineError = (usize, String);
 
@@ -110,7 +113,11 @@ impl Reader {
             Ok(table) => table,
             Err(error) => {
                 let at = error.span().map_or(0, |span| span.start);
-                let hint = if error.message().contains("quote") {
+                let is_brokers = |line: &str| BROKER_KEYS.iter().any(|key| line.starts_with(key));
+                let hint = if text.lines().any(is_brokers) {
+                    " (this is a broker's server.properties, but ringlog reads TOML: \
+                     docs/reference/kafka.md has a table of the settings that correspond)"
+                } else if error.message().contains("quote") {
                     " (text needs quotes, as in flush = \"group\")"
                 } else {
                     ""
@@ -283,6 +290,7 @@ mod tests {
             ("listen = \"localhost\"", 1, ["listen: \"localhost\"", "127.0.0.1:7440"]),
             ("flush = \"always\"", 1, ["flush: ", "group"]),
             ("flush = group", 1, ["quotes", "\"group\""]),
+            ("node.id=1\nlog.dirs=/data", 2, ["server.properties", "docs/reference/kafka.md"]),
             ("stop-timeout = 5", 1, ["stop-timeout: \"5\"", "10ms"]),
             ("retention.ms = 5", 1, ["retention.ms is a topic setting", "[topic-defaults]"]),
             ("[topic_defaults]\nretention.ms = 5", 1, ["section", "\"topic-defaults\"?"]),
