@@ -160,11 +160,11 @@ impl ServerConfig {
 
     /// Returns `None` if each client is told the address that it has connected to.
     pub(crate) fn advertised_host(&self, service: Service) -> Option<&str> {
-        let own = match service {
-            Service::Kafka(at) => self.kafka.listeners.advertised(at),
-            _ => None,
-        };
-        own.or(self.advertised()).map(|address| address.host)
+        let Service::Kafka(at) = service else { return self.advertised().map(|it| it.host) };
+        // `--advertise` says how `--listen` is reached, which leads to no other loopback address.
+        let ip = self.kafka.listeners.addresses()[at].ip();
+        let shared = self.advertised().filter(|_| !ip.is_loopback() || ip == self.listen.ip());
+        self.kafka.listeners.advertised(at).or(shared).map(|address| address.host)
     }
 
     /// The advertised hosts of the listeners with TLS, which the certificate should name.

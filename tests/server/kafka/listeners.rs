@@ -36,6 +36,15 @@ fn every_response_names_the_brokers_as_the_clients_listener_does() {
 }
 
 #[test]
+fn a_listener_for_local_clients_does_not_send_them_to_the_public_host() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--kafka=127.0.0.2:0", "--advertise=log.example"];
+    let mut server = Server::start(&dir.path().join("data"), 1, &flags, |_| {});
+    let brokers = connect(&mut server).ask(9, MetadataRequest::default()).brokers;
+    assert_eq!(brokers[0].host, "127.0.0.2");
+}
+
+#[test]
 fn only_the_listener_that_is_named_as_unsecured_needs_no_login() {
     let (dir, open) = (tempfile::tempdir().unwrap(), free_address());
     let kafka = format!("127.0.0.1:0,{open}");
