@@ -6,6 +6,7 @@ use crate::counting::{Allocations, measured};
 use crate::support;
 use crate::support::Driver;
 use crate::support::limits::{LIMITS as USUAL, NOW};
+use crate::support::odd_batches::compressed;
 use ringlog::tools::records::RecordReader;
 use ringlog::tools::walk::{Item, Walk};
 use ringlog_engine::format::batch::{self, Codec, HEADER_LEN, LAST_OFFSET_DELTA, RECORDS_COUNT};
@@ -123,11 +124,7 @@ const ENDLESS: [u8; 14] = [0xfe, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0, 1, 0xfe, 0xff,
 /// At most a megabyte that expands to very much: one endless record of zeros. With gzip and zstd it
 /// becomes gigabytes.
 fn bomb(codec: Codec) -> Vec<u8> {
-    let compressed = |plain: &[u8]| {
-        let mut stream = Vec::new();
-        codec::compress(codec, None, plain, &mut stream).expect("compresses");
-        stream
-    };
+    let compressed = |plain: &[u8]| compressed(codec, plain);
     let endless = |len: usize| [&ENDLESS[..], &vec![0; len]].concat();
     match codec {
         // A new batch is refused at the end of its first member, so that one exceeds the limit.

@@ -14,7 +14,7 @@ use ringlog_engine::format::unpack::{UnpackError, UnpackFault, Unpacker};
 use ringlog_engine::format::validate::{BatchLimits, InvalidBatch, Scratch, check_produce};
 
 use crate::support::limits;
-use crate::support::odd_batches::batch_of;
+use crate::support::odd_batches::{batch_of, compressed};
 
 const COMPRESSED: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 const LZ4_HEADER_LEN: usize = 7;
@@ -24,11 +24,7 @@ const LIMITS: BatchLimits = BatchLimits { message_bytes_max: usize::MAX, ..limit
 
 /// Compresses each piece into blocks of its own.
 fn payload<'a>(codec: Codec, pieces: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
-    let stream = |piece: &[u8]| {
-        let mut out = Vec::new();
-        codec::compress(codec, None, piece, &mut out).expect("compresses");
-        out
-    };
+    let stream = |piece: &[u8]| compressed(codec, piece);
     let (header_len, end_len) = match codec {
         Codec::Gzip => {
             let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());

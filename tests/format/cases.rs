@@ -2,6 +2,7 @@
 //! numbers, odd encodings. Each is checked through the public functions of the engine's `format`.
 
 use crate::support::limits::{LIMITS, NOW};
+use crate::support::odd_batches::compressed;
 use ringlog_engine::format::batch::{
     self, ATTRIBUTES, Attributes, BASE_OFFSET, BASE_SEQUENCE, BatchError, BatchHeader, CRC, Codec,
     HEADER_LEN, LAST_OFFSET_DELTA, LEADER_EPOCH, MAX_TIMESTAMP, PRODUCER_ID, RECORDS_COUNT,
@@ -88,12 +89,6 @@ fn zstd_without_size(records: &[u8]) -> Vec<u8> {
     let mut encoder = zstd::stream::write::Encoder::new(Vec::new(), 3).expect("an encoder");
     std::io::Write::write_all(&mut encoder, records).expect("compresses");
     encoder.finish().expect("compresses")
-}
-
-fn compressed(codec: Codec, records: &[u8]) -> Vec<u8> {
-    let mut payload = Vec::new();
-    codec::compress(codec, None, records, &mut payload).expect("compresses");
-    payload
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::fs;
 use std::io::Write;
 
 use crate::support::golden::{LEGACY_SETS, golden, legacy};
+use crate::support::odd_batches::compressed;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use ringlog_engine::format::batch::{self, BatchError, Codec, ScanEnd};
@@ -101,12 +102,6 @@ fn message(magic: i8, bits: u8, offset: i64, timestamp: i64, value: Option<&[u8]
     crc.update(&bytes[16..]);
     bytes[12..16].copy_from_slice(&crc.sum().to_be_bytes());
     bytes
-}
-
-fn compressed(codec: Codec, plain: &[u8]) -> Vec<u8> {
-    let mut out = Vec::new();
-    codec::compress(codec, None, plain, &mut out).expect("compresses");
-    out
 }
 
 /// A compressed set of these messages.
