@@ -141,6 +141,12 @@ pub fn all() -> Vec<OddBatch> {
         odd("a window of 128 MiB", Codec::Zstd, &windowed(17), true),
         odd("a window of 256 MiB", Codec::Zstd, &windowed(18), false),
         odd("a key of the length -2", Codec::None, &with_key(&[3]), false),
+        odd(
+            "a header value of the length -3",
+            Codec::None,
+            b"\x12\0\0\0\x01\x02a\x02\0\x05",
+            false,
+        ),
         odd("a padded length", Codec::None, &with_key(&[0x81, 0x80, 0x80, 0x80, 0]), true),
         odd("a length of 33 bits", Codec::None, &with_key(&[0x81, 0x80, 0x80, 0x80, 0x10]), false),
     ];
