@@ -39,8 +39,8 @@ pub(super) struct Lz4Reader<'a> {
     content: Option<Content>,
 }
 
-/// What the blocks of a new batch have yielded so far. librdkafka holds the frame's content size
-/// and checksum against that, although Java ignores both.
+/// This tracks the length and the hash of the bytes that a new batch's frame has decompressed to so
+/// far. librdkafka fails if they differ from the content size and checksum that the frame declares.
 struct Content {
     /// 0 if the frame declares no size.
     declared_len: u64,
