@@ -397,6 +397,8 @@ impl FixturePool {
             ceiling::produce::run(ctx, &name, frames, shape, ack_after, *slower)
         };
         let send = |via| read_file(ctx, *log, *cold, shape.connections, via);
+        let (bytes, writers) = (batches.bytes_each, shape.connections * shape.window);
+        let writes = |blocks| WriteShape { bytes, depth: writers, blocks };
         let mut jobs = ctx.jobs(ceiling.only_dir);
         match of {
             CeilingLoop::Append => ceiling::append::buffered(ctx, &name, &batches),
@@ -405,18 +407,14 @@ impl FixturePool {
             CeilingLoop::Prewritten => {
                 ceiling::append::fdatasync(ctx, &name, &batches.all[0], false)
             }
-            CeilingLoop::Dsync if let Some(rate) = load.rate => {
-                let requests_per_s = rate / batches.records_each as f64;
-                ceiling::paced::group_commit(ctx, &batches, requests_per_s)
-            }
-            CeilingLoop::Dsync | CeilingLoop::AppendDsync => {
-                let blocks = if *of == CeilingLoop::Dsync {
-                    BlockState::Prewritten
-                } else {
-                    BlockState::New(&name)
-                };
-                let (bytes, depth) = (batches.bytes_each, shape.connections * shape.window);
-                ceiling::direct::dsync(&mut jobs, WriteShape { bytes, depth, blocks })
+            CeilingLoop::Dsync => match load.rate {
+                Some(rate) => {
+                    ceiling::paced::group_commit(ctx, &batches, rate / batches.records_each as f64)
+                }
+                None => ceiling::direct::dsync(&mut jobs, writes(BlockState::Prewritten)),
+            },
+            CeilingLoop::AppendDsync => {
+                ceiling::direct::dsync(&mut jobs, writes(BlockState::New(&name)))
             }
             CeilingLoop::Loopback => ceiling::loopback::one_way(ctx, batches.bytes_each),
             CeilingLoop::Serve => serve(AckAfter::Write),

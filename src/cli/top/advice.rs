@@ -29,18 +29,18 @@ pub fn for_saturation(
     let idlest = shards.iter().min_by(|a, b| a.flow.busy.total_cmp(&b.flow.busy));
     let idle = idlest.filter(|one| one.flow.busy < IDLE_BUSY_MAX);
     let movable = busiest.filter(|one| one.bytes_per_second() > 0.0);
-    let remedy = match (hot, spare_cores) {
-        (Some(PartitionMetrics { topic, partition, .. }), _) => {
+    let remedy = match (hot, movable.zip(idle), spare_cores) {
+        (Some(PartitionMetrics { topic, partition, .. }), ..) => {
             format!("{topic}-{partition} alone causes that: spread its load over more partitions")
         }
-        _ if let Some((PartitionMetrics { topic, partition, .. }, to)) = movable.zip(idle) => {
+        (None, Some((PartitionMetrics { topic, partition, .. }, to)), _) => {
             format!(
                 "run `ringlog topic move {topic} -p {partition} --shard {}`, and restart",
                 to.shard
             )
         }
-        (None, 0) => "no core is left for another shard".to_owned(),
-        (None, cores) => format!("raise --shards: the machine has cores for {cores} more"),
+        (None, None, 0) => "no core is left for another shard".to_owned(),
+        (None, None, cores) => format!("raise --shards: the machine has cores for {cores} more"),
     };
     Some(format!("shard {shard} is saturated; {remedy}"))
 }

@@ -132,10 +132,10 @@ impl LoadedDir {
             }
             match state {
                 DirState::Delete => self.leftovers.push(path),
-                DirState::Future if let Some(arrival) = Arrival::parse(&path) => {
-                    self.arrivals.push(arrival)
-                }
-                DirState::Future => ignore(&path, "a broker was moving a partition here"),
+                DirState::Future => match Arrival::parse(&path) {
+                    Some(arrival) => self.arrivals.push(arrival),
+                    None => ignore(&path, "a broker was moving a partition here"),
+                },
                 DirState::Stray => ignore(&path, "it was set aside as stray"),
                 DirState::Current if check_topic(&topic).is_err() => {
                     tracing::warn!("{} is not served: its topic name is illegal", path.display());

@@ -61,8 +61,8 @@ fn plan(
         None => {
             return Err(ItemError(Code::NO_REASSIGNMENT_IN_PROGRESS, "no move is pending".into()));
         }
-        Some([only]) if let Some(shard) = cluster.shard_of_node(*only) => shard,
-        Some([] | [_]) => return Err(needs_one_broker(cluster)),
+        Some([only]) => cluster.shard_of_node(*only).ok_or_else(|| needs_one_broker(cluster))?,
+        Some([]) => return Err(needs_one_broker(cluster)),
         Some(_) => {
             let why = "ringlog has no replication: set the replication factor to 1";
             return Err(ItemError(Code::INVALID_REPLICATION_FACTOR, why.into()));

@@ -95,7 +95,9 @@ pub fn from_spec(records: &RecordSpec) -> io::Result<BatchSet> {
             let due = u64::from(number) * 100_003;
             (Stamp { due, producer: 0, partition: 0, sequence, delay: 0 }, &key[..], &value[..])
         });
-        writer.write(stamped, all.push_mut(Vec::new()))?;
+        let mut batch = Vec::new();
+        writer.write(stamped, &mut batch)?;
+        all.push(batch);
     }
     let bytes_each = all.iter().map(Vec::len).sum::<usize>() / count;
     Ok(BatchSet { all, records: records.clone(), records_each: records.batch.into(), bytes_each })

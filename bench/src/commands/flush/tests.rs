@@ -72,12 +72,16 @@ impl Run {
 
     fn step(&mut self, policy: usize, rate: f64, ms: f64) -> &mut TrialRow {
         let step = trial(self.case(policy, Some(rate)), rate, ms);
-        &mut self.steps.policies[policy].steps.push_mut(step).row
+        let steps = &mut self.steps.policies[policy].steps;
+        steps.push(step);
+        &mut steps.last_mut().unwrap().row
     }
 
     fn peak(&mut self, policy: usize, rate: f64) -> &mut TrialRow {
         let peak = trial(self.case(policy, None), rate, 300.0);
-        &mut self.steps.policies[policy].peaks.push_mut(peak).row
+        let peaks = &mut self.steps.policies[policy].peaks;
+        peaks.push(peak);
+        &mut peaks.last_mut().unwrap().row
     }
 
     fn alone(&mut self, ms: f64) {

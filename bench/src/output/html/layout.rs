@@ -175,12 +175,12 @@ fn x_axis(curves: &LineChart, extent: &DataExtent, pixels: (f64, f64)) -> Axis {
     let values =
         values.chain(curves.bands.iter().map(|band| band.to).filter(|to| DRAWABLE.contains(to)));
     let is_linear = curves.scale.is_linear();
-    let values = match range(values) {
-        _ if let Some(named) = &curves.named => (0.75, named.labels.len() as f64 + 0.25),
-        Some((_, high)) if is_linear => (0.0, if high > 0.0 { high } else { 1.0 }),
-        Some((low, high)) if low < high => (low, high),
-        Some((low, _)) => (low / 2.0, low * 2.0),
-        None => (1.0, 10.0),
+    let values = match (&curves.named, range(values)) {
+        (Some(named), _) => (0.75, named.labels.len() as f64 + 0.25),
+        (None, Some((_, high))) if is_linear => (0.0, if high > 0.0 { high } else { 1.0 }),
+        (None, Some((low, high))) if low < high => (low, high),
+        (None, Some((low, _))) => (low / 2.0, low * 2.0),
+        (None, None) => (1.0, 10.0),
     };
     Axis { is_linear, values, pixels }
 }

@@ -66,15 +66,15 @@ impl Durable {
             match decide(policy, &state, cx.now) {
                 FlushDecision::No => {}
                 FlushDecision::At(time) => cx.wake.at(time),
-                FlushDecision::Now
+                FlushDecision::Now => {
                     if may_delay
                         && is_in_place
                         && segment.phase() == Phase::Active
-                        && let Some(time) = self.commit_delay.wait_until(is_written, cx.now) =>
-                {
-                    cx.wake.at(time);
-                }
-                FlushDecision::Now => {
+                        && let Some(time) = self.commit_delay.wait_until(is_written, cx.now)
+                    {
+                        cx.wake.at(time);
+                        continue;
+                    }
                     let progress = segment.progress();
                     if is_in_place && !is_gathered {
                         self.commit_delay.flush_begins(cx.now);

@@ -185,14 +185,15 @@ impl TimeLookup {
                         return step;
                     }
                 }
-                State::Batch(number, file, pos, len) if let Some(result) = self.searched.take() => {
+                State::Batch(number, file, pos, len) => {
+                    let batch = pos..pos + len as u64;
+                    let Some(result) = self.searched.take() else {
+                        return self.read_batch(log, (number, file), batch, bytes);
+                    };
                     if let Some(found) = self.judge(log, number, pos, result) {
                         return LookupStep::Ready(TimeProgress::Finished(found));
                     }
-                    self.state = State::Scan(number, file, pos + len as u64);
-                }
-                State::Batch(number, file, pos, len) => {
-                    return self.read_batch(log, (number, file), pos..pos + len as u64, bytes);
+                    self.state = State::Scan(number, file, batch.end);
                 }
             }
         }

@@ -34,9 +34,11 @@ pub(super) fn direct(dir: &Path, mount: &Mount) -> DirectIo {
             "{} accepts O_DIRECT but uses the page cache, as ext4 does with data=journal",
             mount.fs
         )),
-        Ok(_) if let Some(why) = too_coarse(memory_align, offset_align) => Err(why),
-        Ok((_, Some(errno))) => Ok(untried(errno)),
-        Ok((file, None)) => write_block(&file),
+        Ok((file, errno)) => match (too_coarse(memory_align, offset_align), errno) {
+            (Some(why), _) => Err(why),
+            (None, Some(errno)) => Ok(untried(errno)),
+            (None, None) => write_block(&file),
+        },
     };
     let works = verdict.is_ok();
     DirectIo { works, why: verdict.unwrap_or_else(|why| why), memory_align, offset_align }

@@ -122,25 +122,27 @@ fn handle_parsed<I: Io>(
             respond(refs, conn, origin.head, quorum::describe(&cluster, &request, rights).into());
         }
         Request::ShareGroupHeartbeat(_) => refuse_share_consumer(refs, origin, &received.client_id),
-        _ if let Some(refusal) = guard::kafka::refusal(rights, &received) => {
-            respond(refs, conn, received.head, refusal);
-        }
-        _ => match metadata::admit(refs, conn, &cluster, &received, &frame, rights) {
-            Admission::Backpressure => {
-                refs.connections.pause_reading(&mut refs.cx, conn, frame);
-                return false;
-            }
-            Admission::Suspended => {
-                refs.connections.suspend_frame(conn, frame);
-                return false;
-            }
-            Admission::Encoded(response) => push_ready(refs, conn, Response::Bytes(response)),
-            Admission::Admitted => {
-                match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights) {
-                    Some(response) => respond(refs, conn, received.head, response),
-                    None => return handlers.forwarder.forward(refs, conn, None, received, frame),
+        _ => match guard::kafka::refusal(rights, &received) {
+            Some(refusal) => respond(refs, conn, received.head, refusal),
+            None => match metadata::admit(refs, conn, &cluster, &received, &frame, rights) {
+                Admission::Backpressure => {
+                    refs.connections.pause_reading(&mut refs.cx, conn, frame);
+                    return false;
                 }
-            }
+                Admission::Suspended => {
+                    refs.connections.suspend_frame(conn, frame);
+                    return false;
+                }
+                Admission::Encoded(response) => push_ready(refs, conn, Response::Bytes(response)),
+                Admission::Admitted => {
+                    match cluster.answer(refs.cx.catalogue, refs.cx.config.id, &received, rights) {
+                        Some(response) => respond(refs, conn, received.head, response),
+                        None => {
+                            return handlers.forwarder.forward(refs, conn, None, received, frame);
+                        }
+                    }
+                }
+            },
         },
     }
     refs.cx.events.end_step(Activity::Kafka(conn, origin.head.api));
