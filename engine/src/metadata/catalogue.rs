@@ -98,10 +98,15 @@ gauges! {
 }
 
 impl Gauges {
-    /// Returns `None` while the partition awaits its recovery, and once it is offline. Whatever is
-    /// persisted must come from here.
+    /// Returns false while the partition awaits its recovery, and once it is offline. After true,
+    /// this thread sees at least the values with which the log was opened.
+    pub fn is_open(&self) -> bool {
+        self.is_open.load(Ordering::Acquire)
+    }
+
+    /// Returns the values of an open log. Whatever is persisted must come from here.
     pub fn if_open(&self) -> Option<GaugeValues> {
-        self.is_open.load(Ordering::Acquire).then(|| self.now())
+        self.is_open().then(|| self.now())
     }
 
     /// Marks the partition as offline. Its offsets stay, so a concurrent reader sees no zeros.

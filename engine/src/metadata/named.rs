@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use ringlog_kafka::{Code, TopicId};
 
-use super::catalogue::{Catalogue, PartitionEntry, STATE_NOT_OPEN, TopicEntry};
+use super::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use super::rights::Rights;
 use crate::access::Operation;
 use crate::errors::ErrorCode;
@@ -71,14 +71,14 @@ impl<'c> Named<'c> {
     }
 }
 
+/// The leader epoch. It is current only after [`is_open`] has returned true.
 pub fn epoch(partition: &PartitionEntry) -> i32 {
     partition.gauges.epoch.load(Relaxed) as i32
 }
 
 /// False for a partition that is offline, or so new that its shard has not opened it yet.
 pub fn is_open(partition: &PartitionEntry) -> bool {
-    let gauges = &partition.gauges;
-    gauges.segments.load(Relaxed) > 0 && gauges.state.load(Relaxed) != STATE_NOT_OPEN
+    partition.gauges.is_open()
 }
 
 /// Kafka's code for an error. ringlog's own codes map to retriable Kafka errors.

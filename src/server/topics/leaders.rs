@@ -88,7 +88,7 @@ pub(super) fn record<I: Io>(
     };
     let placements = store.file().topics.iter().filter_map(|topic| {
         let partitions = &catalogue.topic(&topic.name)?.partitions;
-        let offline = partitions.iter().filter(|partition| partition.gauges.if_open().is_none());
+        let offline = partitions.iter().filter(|partition| !partition.gauges.is_open());
         let placement = TopicPlacement {
             node: cx.dirs.node_id(),
             shard_count: cx.shards.len() as u16,

@@ -40,7 +40,8 @@ impl Wake {
     pub fn may_sleep(&self) -> bool {
         let slept = self.state.compare_exchange(AWAKE, ASLEEP, Ordering::SeqCst, Ordering::SeqCst);
         if slept.is_err() {
-            self.state.store(AWAKE, Ordering::SeqCst);
+            // A plain store could erase a later wake-up without seeing the message before it.
+            self.state.swap(AWAKE, Ordering::SeqCst);
         }
         slept.is_ok()
     }

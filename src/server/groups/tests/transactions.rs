@@ -8,6 +8,7 @@ use super::*;
 use crate::format::batch::{Attributes, Codec};
 use crate::format::builder::BatchBuilder;
 use crate::io::sim::Prng;
+use crate::metadata::catalogue::GaugeValues;
 
 /// OffsetFetch's result for a partition.
 type Fetched = Result<i64, Code>;
@@ -291,8 +292,7 @@ fn offsets_of_transactions_follow_a_truncation_whether_or_not_they_have_ended() 
     let gauges = |at: usize| &log.catalogue.topic("t").unwrap().partitions[at].gauges;
     let mut server = Fixture::start(&log, 16 * MIB);
     for at in 0..2 {
-        gauges(at).segments.store(1, Relaxed);
-        gauges(at).staged.store(100, Relaxed);
+        gauges(at).publish(GaugeValues { staged: 100, ..GaugeValues::default() });
         server.pend(at as i64, "g", at as i32, 100);
         gauges(at).epoch.store(1, Relaxed);
     }
