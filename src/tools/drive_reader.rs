@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use rustix::fs::{Advice, OFlags, fadvise, fcntl_setfl};
 
 use super::source::{self, ReadAt, read_full};
-use crate::io::Errno;
 use crate::io::unreadable::{BLOCK_BYTES, UnreadableBlocks};
+use crate::io::{Errno, page_bytes};
 
 pub(crate) struct DriveReader {
     file: File,
@@ -86,10 +86,10 @@ impl ReadAt for &DriveReader {
             }
         }
         let errno = |error: io::Error| error.raw_os_error().map_or(Errno::EINVAL, Errno);
-        let read = self
-            .unreadable
-            .borrow_mut()
-            .read_blocks(pos, into, |pos, block| self.read_once(block, pos).map_err(errno));
+        let unit_bytes = if self.is_direct { BLOCK_BYTES } else { page_bytes() };
+        let read = self.unreadable.borrow_mut().read_blocks(pos, into, unit_bytes, |pos, block| {
+            self.read_once(block, pos).map_err(errno)
+        });
         read.map_err(|errno| io::Error::from_raw_os_error(errno.0))
     }
 

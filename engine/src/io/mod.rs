@@ -44,7 +44,7 @@ use crate::types::{Micros, WallMs};
 use buffers::Window;
 pub use host_calls::{HostCalls, KernelEngine};
 use op::{IoCounters, Waker};
-pub use sys::{boot_time, now, thread_time};
+pub use sys::{boot_time, now, page_bytes, thread_time};
 
 pub use op::{Completion, Errno, FileId, Op, Outcome, QueueFull, Tag, Token, Wait, WriteHow};
 
@@ -89,6 +89,11 @@ pub trait Io: HostCalls {
 
     /// CPU time of the calling thread.
     fn thread_time(&self) -> Micros;
+
+    /// The unit of the page cache, in which a buffered read fails and a write is written back.
+    fn page_bytes(&self) -> u64 {
+        sys::page_bytes()
+    }
 
     /// Opens a listening TCP socket and returns its bound address. Not for the hot path.
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno>;

@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use rustix::fs::{self, FileType, OFlags};
 use rustix::net::{self, sockopt};
@@ -156,9 +157,12 @@ pub(crate) fn cachestat(fd: RawFd, pos: u64, len: u64) -> Result<CacheStat, Errn
     Ok(stat)
 }
 
-pub(crate) fn page_bytes() -> u64 {
+/// The size of a base page: 4 KiB on x86-64, and 4, 16 or 64 KiB on Arm.
+pub fn page_bytes() -> u64 {
     // SAFETY: sysconf(3) takes no pointers.
-    check_call(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(4096)
+    static BYTES: LazyLock<u64> =
+        LazyLock::new(|| unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as u64);
+    *BYTES
 }
 
 /// Lists the rest of `bufs` as at most [`IOV_MAX`] iovecs, valid until `bufs` is dropped or

@@ -8,7 +8,7 @@ use super::blocking::BlockingFs;
 use super::op::OpenHow;
 use super::{Errno, FileId, Io};
 
-/// The unit in which a read fails: a page, and the largest common sector.
+/// The unit in which damage is noted: the smallest page, and the largest common sector.
 pub const BLOCK_BYTES: u64 = 4096;
 /// A block counts as unreadable after this many failed reads.
 const TRIES: usize = 2;
@@ -57,14 +57,16 @@ impl UnreadableBlocks {
             fs.io.advise_random(file);
             fs.drop_cache(file)?;
         }
-        self.read_blocks(pos, buf, |pos, block| fs.read_at(file, pos, block))
+        self.read_blocks(pos, buf, fs.io.page_bytes(), |pos, block| fs.read_at(file, pos, block))
     }
 
-    /// Fills `buf` with one call of `read` for each block.
+    /// Fills `buf` with one call of `read` for each block. Reads fail in units of `unit_bytes`, so
+    /// the other blocks of a failed unit are not tried.
     pub fn read_blocks(
         &mut self,
         pos: u64,
         buf: &mut [u8],
+        unit_bytes: u64,
         mut read: impl FnMut(u64, &mut [u8]) -> Result<usize, Errno>,
     ) -> Result<usize, Errno> {
         let mut done = 0;
@@ -72,7 +74,8 @@ impl UnreadableBlocks {
             let at = pos + done as u64;
             let len = (buf.len() - done).min((BLOCK_BYTES - at % BLOCK_BYTES) as usize);
             let block = &mut buf[done..done + len];
-            let tries = if self.numbers.contains(&(at / BLOCK_BYTES)) { 0 } else { TRIES };
+            let unit = at - at % unit_bytes;
+            let tries = if self.first_in(unit..unit + unit_bytes).is_some() { 0 } else { TRIES };
             match (0..tries).map(|_| read(at, block)).find(|read| *read != Err(Errno::EIO)) {
                 Some(Ok(read)) if read < len => return Ok(done + read),
                 Some(read) => _ = read?,
@@ -147,4 +150,24 @@ pub fn copy_file<I: Io>(
         fs.io.set_modified(to, stat.modified_ms)
     });
     copied.and(fs.close(source)).map(|()| unreadable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_page_that_has_failed_is_not_read_again_for_each_of_its_blocks() {
+        const PAGE: u64 = 64 << 10;
+        let (mut unreadable, mut failures) = (UnreadableBlocks::default(), 0);
+        let mut buf = vec![7; 3 * PAGE as usize];
+        let read = unreadable.read_blocks(0, &mut buf, PAGE, |pos, block| {
+            failures += usize::from(pos / PAGE == 1);
+            if pos / PAGE == 1 { Err(Errno::EIO) } else { Ok(block.len()) }
+        });
+        assert_eq!((read, failures), (Ok(buf.len()), TRIES));
+        assert!(buf == [[7; PAGE as usize], [0; PAGE as usize], [7; PAGE as usize]].concat());
+        let starts = unreadable.ranges().map(|block| block.start);
+        assert!(starts.eq((PAGE..2 * PAGE).step_by(BLOCK_BYTES as usize)));
+    }
 }

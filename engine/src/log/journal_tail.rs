@@ -32,6 +32,8 @@ pub(crate) struct JournalMode {
     /// A log whose flushes average this many bytes flushes in place, to avoid writing them twice.
     pub in_place_bytes: u64,
     pub load: ShardLoad,
+    /// Write-back leaves out a partial page, because the next append would make it dirty again.
+    pub page_bytes: u32,
     /// A value that differs between logs: see [`JournalMode::staggered`].
     pub stagger: u8,
 }

@@ -13,11 +13,8 @@ use std::os::fd::RawFd;
 
 use super::mapping::Mapping;
 use super::residency::is_cached;
-use crate::io::buffers::HUGE_PAGE_BYTES;
 use crate::io::op::{Errno, LoadVisitor};
 use crate::io::sys;
-
-const HUGE_PAGE: u64 = HUGE_PAGE_BYTES as u64;
 
 /// Step size without cachestat(2). Common read-ahead windows are at least this large.
 const WINDOW_MIN: u64 = 128 << 10;
@@ -33,7 +30,10 @@ pub(crate) fn load(
         return Ok(());
     }
     let mapping = Mapping::new(fd, pos, len);
-    let is_huge = pos.is_multiple_of(HUGE_PAGE) && u64::from(len).is_multiple_of(HUGE_PAGE);
+    // A huge page is what one page of 8-byte table entries maps. With base pages above 4 KiB that
+    // is more than any load, so all loads are advised.
+    let huge_page = sys::page_bytes().pow(2) / 8;
+    let is_huge = pos.is_multiple_of(huge_page) && u64::from(len).is_multiple_of(huge_page);
     let is_faulted_in =
         is_huge && mapping.as_ref().is_some_and(|it| it.prefer_huge_pages() && it.populate());
     if !is_faulted_in {
@@ -104,6 +104,7 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
+    use crate::io::buffers::HUGE_PAGE_BYTES;
     use crate::needs;
 
     #[derive(Debug, Default)]
@@ -149,7 +150,8 @@ mod tests {
         assert_eq!(is_cached(fd, 0, 24 << 20), Ok(false));
         assert_eq!(next_start(fd, 5, 24 << 20), None, "nothing came");
         start(fd, 5000, 1 << 20).unwrap();
-        assert_eq!(next_start(fd, 5000, 24 << 20), Some((5000 + (1 << 20)) / 4096 * 4096 + 4096));
+        let first_missing = (5000 + (1_u64 << 20)).next_multiple_of(sys::page_bytes());
+        assert_eq!(next_start(fd, 5000, 24 << 20), Some(first_missing));
         // The kernel may reclaim a page at any time. One advice alone never covers this range.
         let is_read_ahead = |_| {
             start(fd, 0, 24 << 20).unwrap();

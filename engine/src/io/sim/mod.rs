@@ -353,6 +353,10 @@ impl Io for SimIo {
         self.now()
     }
 
+    fn page_bytes(&self) -> u64 {
+        file::PAGE_BYTES as u64
+    }
+
     fn listen(&mut self, addr: SocketAddr) -> Result<(FileId, SocketAddr), Errno> {
         let mut machine = self.machine.borrow_mut();
         if !machine.is_alive(self.engine) {

@@ -6,6 +6,7 @@ use io_uring::IoUring;
 
 use crate::io::host::kernel::{self, UringRestrictions, Version};
 use crate::io::op::Errno;
+use crate::io::sys;
 
 /// The oldest kernel whose io_uring is used. 6.1 brought DEFER_TASKRUN and reliable cancellation.
 pub const KERNEL_MIN: Version = Version::new(6, 1);
@@ -201,7 +202,7 @@ impl RingSize {
 
     /// Bytes that the kernel charges to RLIMIT_MEMLOCK.
     pub fn bytes(self) -> u64 {
-        let (sqe, cqe, page) = (64, 16, 4096);
+        let (sqe, cqe, page) = (64, 16, sys::page_bytes());
         let submission = u64::from(self.entries) * sqe;
         let completion = u64::from(self.completions) * cqe + 512;
         submission.next_multiple_of(page) + completion.next_multiple_of(page)
@@ -369,8 +370,9 @@ mod tests {
                 if size.bytes() <= max { Ok(size) } else { Err(Errno(libc::ENOMEM)) }
             }
         };
-        let (size, _) = make_on(KERNEL_MIN, RingSize::of(1024), fits(64 << 10)).unwrap();
-        assert_eq!(size, RingSize { entries: 256, completions: 2048 });
+        let smaller = RingSize { entries: 1024, completions: 8192 };
+        let (size, _) = make_on(KERNEL_MIN, RingSize::of(4096), fits(smaller.bytes())).unwrap();
+        assert_eq!(size, smaller);
         let text = make_on(KERNEL_MIN, RingSize::of(1024), fits(0)).unwrap_err().to_string();
         for part in ["KiB", "LimitMEMLOCK", "--ulimit memlock", "Kubernetes", "ulimit -l"] {
             assert!(text.contains(part), "{part} is not in: {text}");

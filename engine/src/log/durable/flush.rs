@@ -22,7 +22,6 @@ const DELAYED_BYTES_MAX: u64 = 512 << 10;
 /// Write-back starts for about this many journaled bytes at a time. A checkpoint that found many
 /// dirty megabytes would stall the journal's commits behind them.
 const WRITE_BACK_BYTES: u64 = 256 << 10;
-const PAGE_BYTES: u64 = 4096;
 
 impl Durable {
     /// Submits the flushes that are due. `wanted` is the offset up to which acks await a flush.
@@ -98,9 +97,9 @@ impl Durable {
     ) {
         let (bytes_min, unit_bytes) = match self.gathered_write_back {
             WriteBack::All => (1, 1),
-            WriteBack::WholePages => (1, PAGE_BYTES),
+            WriteBack::WholePages => (1, mode.page_bytes.into()),
             WriteBack::None if self.flushed < self.journaled => {
-                (mode.staggered(WRITE_BACK_BYTES), PAGE_BYTES)
+                (mode.staggered(WRITE_BACK_BYTES), mode.page_bytes.into())
             }
             WriteBack::None => return,
         };

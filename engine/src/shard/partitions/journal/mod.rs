@@ -183,8 +183,9 @@ impl Journals {
             is_disk_filling: space.may_refuse_writes(journal.dir, now),
         };
         let is_usable = link.key.is_some() && !journal.files.is_draining();
-        let mode =
-            JournalMode { in_place_bytes: config.in_place_bytes, load, stagger: link.stagger };
+        let (in_place_bytes, stagger) = (config.in_place_bytes, link.stagger);
+        let page_bytes = cx.events.io().page_bytes() as u32;
+        let mode = JournalMode { in_place_bytes, load, page_bytes, stagger };
         log.set_journal(is_usable.then_some(mode));
     }
 
