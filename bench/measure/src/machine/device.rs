@@ -334,7 +334,8 @@ impl FlushProbe {
 
 /// The value of the line `key: value` in a text of such lines.
 pub fn field_of(text: &str, key: &str) -> Option<String> {
-    let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'))?;
+    let value =
+        text.lines().find_map(|line| line.strip_prefix(key)?.trim_start().strip_prefix(':'))?;
     Some(value.trim().to_string()).filter(|value| !value.is_empty())
 }
 

@@ -10,6 +10,7 @@ use ringlog_engine::io::probe::ext4::has_journal;
 use serde::{Deserialize, Serialize};
 
 use super::device::{TestDevice, field_of, free_bytes, read_trimmed};
+use super::hypervisor::Hypervisor;
 use crate::sys;
 
 const UNREADABLE: &str = "not readable";
@@ -131,7 +132,7 @@ impl Env {
         let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         self.put("cpu", cpu_model(&cpuinfo));
         self.put("cpus online", read_trimmed(Path::new("/sys/devices/system/cpu/online")));
-        self.put("hypervisor", hypervisor(&cpuinfo));
+        self.put("hypervisor", Hypervisor::detect().description());
         self.put("mitigations", mitigations(Path::new("/sys/devices/system/cpu/vulnerabilities")));
         let cpu0 = "/sys/devices/system/cpu/cpu0";
         self.file("governor", &format!("{cpu0}/cpufreq/scaling_governor"));
@@ -270,26 +271,12 @@ pub fn processor() -> String {
     cpu_model(&cpuinfo).unwrap_or_else(|| "unknown".into())
 }
 
-/// The CPU's `model name`, which not every architecture has.
+/// The CPU's `model name`. Arm has none, so there it is the numbers that `lscpu` looks up.
 fn cpu_model(cpuinfo: &str) -> Option<String> {
-    cpuinfo.lines().find_map(|line| {
-        let (key, value) = line.split_once(':')?;
-        (key.trim() == "model name").then(|| value.trim().to_string())
+    let field = |key| field_of(cpuinfo, key);
+    field("model name").or_else(|| {
+        Some(format!("Arm, implementer {}, part {}", field("CPU implementer")?, field("CPU part")?))
     })
-}
-
-fn hypervisor(cpuinfo: &str) -> Option<String> {
-    let said = read_trimmed(Path::new("/sys/hypervisor/type"))
-        .or_else(|| read_trimmed(Path::new("/sys/class/dmi/id/sys_vendor")));
-    let flagged = cpuinfo.lines().any(|line| {
-        line.starts_with("flags") && line.split_whitespace().any(|flag| flag == "hypervisor")
-    });
-    match (flagged, said) {
-        (true, Some(name)) => Some(format!("yes ({name})")),
-        (true, None) => Some("yes (unnamed)".to_string()),
-        (false, Some(name)) => Some(format!("no sign of one (vendor {name})")),
-        (false, None) => None,
-    }
 }
 
 /// The CPU's vulnerabilities, each with the kernel's mitigation.
@@ -413,6 +400,8 @@ mod tests {
     fn cpu_model_where_the_architecture_has_none() {
         assert_eq!(cpu_model("processor : 0\nmodel name\t: A: B\n"), Some("A: B".into()));
         assert_eq!(cpu_model("processor : 0\nBogoMIPS : 50\n"), None);
+        let arm = cpu_model("CPU implementer\t: 0x41\nCPU part\t: 0xd40\n");
+        assert_eq!(arm.unwrap(), "Arm, implementer 0x41, part 0xd40");
         assert_eq!(cpu_model("garbage"), None);
     }
 

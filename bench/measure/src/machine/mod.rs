@@ -2,6 +2,7 @@
 
 pub mod device;
 pub mod env;
+pub mod hypervisor;
 pub mod listener;
 pub mod memory;
 pub mod meter;

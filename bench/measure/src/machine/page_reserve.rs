@@ -7,6 +7,7 @@
 
 use memmap2::{Advice, MmapMut};
 
+use super::hypervisor::Hypervisor;
 use super::memory::available_bytes;
 
 #[derive(Default)]
@@ -19,8 +20,7 @@ impl PageReserve {
     /// Reserves up to `bytes`, but at most an eighth of the available memory, and nothing on bare
     /// metal.
     pub fn new(bytes: u64) -> Self {
-        let cpuinfo = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-        let is_virtual = cpuinfo.split_whitespace().any(|word| word == "hypervisor");
+        let is_virtual = Hypervisor::detect().is_present;
         let free = available_bytes().unwrap_or(0);
         Self { bytes: if is_virtual { bytes.min(free / 8) } else { 0 }, held: None }
     }
