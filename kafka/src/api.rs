@@ -179,6 +179,7 @@ apis! {
     DeleteAcls = 31, 1..=3, 2, DeleteAclsRequest, DeleteAclsResponse;
     DescribeConfigs = 32, 1..=4, 4, DescribeConfigsRequest, DescribeConfigsResponse;
     AlterConfigs = 33, 0..=2, 2, AlterConfigsRequest, AlterConfigsResponse;
+    AlterReplicaLogDirs = 34, 1..=2, 2, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse;
     DescribeLogDirs = 35, 1..=5, 2, DescribeLogDirsRequest, DescribeLogDirsResponse;
     SaslAuthenticate = 36, 0..=2, 2, SaslAuthenticateRequest, SaslAuthenticateResponse;
     CreatePartitions = 37, 0..=3, 2, CreatePartitionsRequest, CreatePartitionsResponse;

@@ -2,8 +2,8 @@
 // own classes write them. Each number and string follows from the name of its field, so that a
 // reader can tell whether it has put them into the right fields.
 //
-//   mvn dependency:copy -Dartifact=org.apache.kafka:kafka-clients:4.4.0 -DoutputDirectory=target
-//   java -cp 'target/kafka-clients-4.4.0.jar:target/kafka/lib/*' tests/kafka/Frames.java
+//   . scripts/kafka.sh && kafka_jars target/kafka
+//   java -cp 'target/kafka/lib/*' tests/kafka/Frames.java
 
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
@@ -20,8 +20,8 @@ import org.apache.kafka.common.requests.RequestUtils;
 
 public class Frames {
     static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22,
-        23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 45, 46, 47, 48, 50, 51,
-        55, 60, 61, 65, 66, 68, 69, 74, 75, 76};
+        23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 42, 43, 44, 45, 46, 47, 48, 50,
+        51, 55, 60, 61, 65, 66, 68, 69, 74, 75, 76};
 
     public static void main(String[] args) {
         System.out.println("# API, version, request, response. Written by the classes of Apache "

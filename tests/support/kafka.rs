@@ -84,3 +84,8 @@ pub fn reassignment(
     let topics = vec![ReassignableTopic { name: topic.into(), partitions }];
     AlterPartitionReassignmentsRequest { topics, ..Default::default() }
 }
+
+pub fn placement_in(path: &str, (topic, index): (&str, i32)) -> AlterReplicaLogDirsRequest {
+    let topics = vec![AlterReplicaLogDirTopic { name: topic.into(), partitions: vec![index] }];
+    AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path: path.into(), topics }] }
+}

@@ -2,21 +2,19 @@
 //! to the same operations that the native protocol uses.
 
 mod configs;
+mod log_dirs;
 mod reassignments;
 mod topics;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::Arc;
 
-use ringlog_kafka::messages::*;
 use ringlog_kafka::{ApiKey, Code, Request, Response};
 
 use super::context::Context;
 use super::error::AdminError;
-use super::topic_file::absolute;
 use super::topics::{ReplyTo, Topics};
-use crate::errors::ErrorCode;
 use crate::io::Io;
 use crate::messages::{Call, Caller};
 use crate::metadata::cluster::Cluster;
@@ -112,7 +110,8 @@ pub(super) fn handle<I: Io>(
         }
         Request::AlterConfigs(request) => configs::replace(admin, request).into(),
         Request::IncrementalAlterConfigs(request) => configs::update(admin, request).into(),
-        Request::DescribeLogDirs(request) => describe_log_dirs(admin, &request).into(),
+        Request::DescribeLogDirs(request) => log_dirs::describe(admin, &request).into(),
+        Request::AlterReplicaLogDirs(request) => log_dirs::alter(admin, request).into(),
         Request::AlterPartitionReassignments(request) => {
             reassignments::alter(admin, request).into()
         }
@@ -134,46 +133,4 @@ pub(super) fn only_creates(request: &Request, is_taken: impl Fn(&str) -> bool) -
         }
         _ => false,
     }
-}
-
-/// Kafka's tools add up the responses of all brokers, so each shard reports only its partitions.
-fn describe_log_dirs<I>(
-    admin: &Admin<'_, I>,
-    request: &DescribeLogDirsRequest,
-) -> DescribeLogDirsResponse {
-    let (cx, shard) = (&*admin.cx, admin.caller.shard);
-    let mut asked: HashMap<&str, HashSet<i32>> = HashMap::new();
-    for topic in request.topics.iter().flatten() {
-        asked.entry(&topic.topic).or_default().extend(&topic.partitions);
-    }
-    let is_wanted = |topic: &str, index: u32| {
-        let is_asked = asked.get(topic).is_some_and(|all| all.contains(&(index as i32)));
-        let entry = admin.topics.catalogue().topic(topic);
-        let partition = entry.and_then(|entry| entry.partitions.get(index as usize));
-        (is_asked || request.topics.is_none()) && partition.is_some_and(|one| one.shard == shard)
-    };
-    let paths: Vec<String> =
-        cx.dirs.dirs().iter().map(|dir| absolute(&dir.path).display().to_string()).collect();
-    let visible = admin.rights.visible(admin.topics.catalogue());
-    let results = cx.dirs.describe(&visible, &[], &paths).into_iter().map(|dir| {
-        let topics = dir.topics.iter().map(|topic| {
-            let wanted = topic.partitions.iter().filter(|one| is_wanted(topic.name, one.index));
-            let partitions = wanted.map(|one| DescribeLogDirsPartition {
-                partition_index: one.index as i32,
-                partition_size: one.bytes as i64,
-                ..Default::default()
-            });
-            DescribeLogDirsTopic { name: topic.name.to_owned(), partitions: partitions.collect() }
-        });
-        let is_online = dir.error == ErrorCode::None.code();
-        DescribeLogDirsResult {
-            error_code: if is_online { Code::NONE } else { Code::KAFKA_STORAGE_ERROR },
-            log_dir: dir.path.to_owned(),
-            topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
-            total_bytes: dir.total_bytes,
-            usable_bytes: dir.usable_bytes,
-            is_cordoned: false,
-        }
-    });
-    DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }

@@ -1,7 +1,7 @@
 //! The operator chooses the shards of partitions, by Kafka's requests or by `ringlog topic`.
 
 use super::*;
-use crate::support::kafka::reassignment;
+use crate::support::kafka::{placement_in, reassignment};
 use crate::support::process::{output_of, ringlog};
 
 /// The broker and the leader epoch of each partition. Each has exactly that replica.
@@ -60,6 +60,33 @@ fn a_reassignment_that_adds_replicas_or_names_nothing_real_changes_nothing() {
         assert_eq!(reassign(&served, partition, replicas), code);
     }
     assert_eq!(pending(&served, None), []);
+}
+
+#[test]
+fn a_rollback_file_may_name_the_directory_that_has_the_partition_and_no_other() {
+    let other = tempfile::tempdir().unwrap();
+    let flag = format!("--data-dir={}/data", other.path().display());
+    let served = Served::new(&[flag.leak()]);
+    let dirs = served.connect(0).ask(4, DescribeLogDirsRequest::default()).results;
+    let has_first = |dir: &&DescribeLogDirsResult| {
+        let mut partitions =
+            dir.topics.iter().filter(|it| it.name == "t").flat_map(|it| &it.partitions);
+        partitions.any(|one| one.partition_index == 0)
+    };
+    let own = &dirs.iter().find(has_first).unwrap().log_dir;
+    let another = &dirs.iter().find(|dir| !has_first(dir)).unwrap().log_dir;
+    for (path, partition, code) in [
+        (&**own, ("t", 0), Code::NONE),
+        (&format!("{own}/"), ("t", 0), Code::NONE),
+        (another, ("t", 0), Code::POLICY_VIOLATION),
+        ("/", ("t", 0), Code::LOG_DIR_NOT_FOUND),
+        (own, ("t", -1), Code::UNKNOWN_TOPIC_OR_PARTITION),
+        (own, ("u", 0), Code::UNKNOWN_TOPIC_OR_PARTITION),
+    ] {
+        // The tool asks the target of the move, which does not have the partition yet.
+        let response = served.connect(1).ask(2, placement_in(path, partition));
+        assert_eq!(response.results[0].partitions[0].error_code, code, "{path} {partition:?}");
+    }
 }
 
 #[test]

@@ -68,6 +68,7 @@ pub(in crate::shard) fn refusal(rights: &Rights, received: &ParsedRequest) -> Op
         | Request::ConsumerGroupDescribe(_) // Describe, on group and topic
         | Request::DescribeQuorum(_) // Describe, on the cluster
         | Request::AlterPartitionReassignments(_) // Alter, on the cluster
+        | Request::AlterReplicaLogDirs(_) // Alter, on the cluster
         | Request::DescribeTransactions(_) // Describe, on id and topic
         | Request::ListTransactions(_) // Describe
         | Request::CreateTopics(_) // Create, on topic or cluster

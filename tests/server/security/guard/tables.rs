@@ -12,7 +12,7 @@ use ringlog_wire::protocol::transactions::EndTransactionRequest;
 use ringlog_wire::protocol::{metadata, offsets, topics};
 
 use super::*;
-use crate::support::kafka::frame;
+use crate::support::kafka::{frame, placement_in};
 use crate::support::member::Member;
 use crate::support::offset;
 
@@ -179,6 +179,7 @@ fn about_cluster(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>
         AlterPartitionReassignments => {
             cluster(AlterPartitionReassignmentsRequest::default().into(), ALTER)
         }
+        AlterReplicaLogDirs => cluster(placement_in("/", (topic.name, 0)).into(), ALTER),
         DescribeQuorum => cluster(DescribeQuorumRequest::default().into(), DESCRIBE),
         DescribeLogDirs => cluster(DescribeLogDirsRequest::default().into(), DESCRIBE),
         ListConfigResources => configs(ListConfigResourcesRequest::default().into()),
@@ -251,6 +252,7 @@ fn kafka_case(api: ApiKey, topic: Topic) -> Option<(Request, Vec<AclCreation>)> 
         ElectLeaders
         | ListPartitionReassignments
         | AlterPartitionReassignments
+        | AlterReplicaLogDirs
         | DescribeQuorum
         | DescribeLogDirs
         | ListConfigResources
