@@ -3,6 +3,7 @@
 //! Only the [`TieringFlags`] and the [`Gauges`] in it change. A partition's shard publishes its
 //! offsets in the latter, for any thread to read.
 
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
@@ -137,6 +138,8 @@ pub struct TopicEntry {
     /// The topic's config overrides, as name and value.
     pub configs: Vec<(String, String)>,
     pub partitions: Vec<PartitionEntry>,
+    /// The shards to which partitions move at the next start, by partition.
+    pub moves: BTreeMap<u32, ShardId>,
     /// All versions of a topic's entry share this.
     pub tiering: Arc<TieringFlags>,
 }

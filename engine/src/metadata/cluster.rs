@@ -8,7 +8,7 @@ use ringlog_kafka::messages::*;
 use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
-use super::catalogue::{Catalogue, PartitionEntry};
+use super::catalogue::{Catalogue, PartitionEntry, TopicEntry};
 use super::named::{NO_ID, Named, epoch, is_open, once_each};
 use super::rights::Rights;
 use crate::access::Operation::Describe;
@@ -70,14 +70,15 @@ impl Cluster {
         shard_of(group, 0, self.ports.len() as u16)
     }
 
-    /// The leader to name beside the error NOT_LEADER_OR_FOLLOWER. Its address is added to `nodes`.
+    /// The leader to name beside an error, so that the client need not ask for it (KIP-951). Its
+    /// address is added to `nodes`.
     pub(crate) fn leader(
         &self,
         partition: Result<&PartitionEntry, Code>,
         error: Code,
         nodes: &mut Vec<NodeEndpoint>,
     ) -> LeaderIdAndEpoch {
-        let is_wanted = error == Code::NOT_LEADER_OR_FOLLOWER;
+        let is_wanted = matches!(error, Code::NOT_LEADER_OR_FOLLOWER | Code::FENCED_LEADER_EPOCH);
         let Some(partition) = partition.ok().filter(|one| is_wanted && is_open(one)) else {
             return LeaderIdAndEpoch::default();
         };
@@ -191,14 +192,14 @@ impl Cluster {
             }
             let allowed = rights.operations(Resource::Topic(found.map_or(asked, |t| &t.name)));
             let name = found.map_or(name, |topic| Some(&topic.name));
-            let partitions = found.iter().flat_map(|topic| &topic.partitions);
+            let partitions = found.iter().flat_map(|topic| self.placed(topic, &topic.partitions));
             MetadataResponseTopic {
                 error_code: topic_error(name, Code::of(found)),
                 // A name may be null only from version 12 on.
                 name: name.or((version < 12).then_some("")).map(str::to_owned),
                 topic_id: found.map_or(id, |topic| topic.id),
                 is_internal: name.is_some_and(is_internal_topic),
-                partitions: partitions.map(|partition| self.placed(partition)).collect(),
+                partitions: partitions.collect(),
                 topic_authorized_operations: operations(
                     request.include_topic_authorized_operations,
                     allowed,
@@ -230,17 +231,25 @@ impl Cluster {
         }
     }
 
-    fn placed(&self, partition: &PartitionEntry) -> MetadataResponsePartition {
-        let (node, is_open) = (self.node_id(partition.shard), is_open(partition));
-        MetadataResponsePartition {
-            error_code: if is_open { Code::NONE } else { Code::LEADER_NOT_AVAILABLE },
-            partition_index: partition.index as i32,
-            leader_id: if is_open { node } else { -1 },
-            leader_epoch: if is_open { epoch(partition) } else { -1 },
-            replica_nodes: vec![node],
-            isr_nodes: vec![node],
-            offline_replicas: if is_open { Vec::new() } else { vec![node] },
-        }
+    /// As on a broker, the replicas of a pending move are its target and then its source.
+    fn placed(
+        &self,
+        topic: &TopicEntry,
+        partitions: &[PartitionEntry],
+    ) -> impl Iterator<Item = MetadataResponsePartition> {
+        partitions.iter().map(|partition| {
+            let (node, is_open) = (self.node_id(partition.shard), is_open(partition));
+            let target = topic.moves.get(&partition.index).map(|to| self.node_id(*to));
+            MetadataResponsePartition {
+                error_code: if is_open { Code::NONE } else { Code::LEADER_NOT_AVAILABLE },
+                partition_index: partition.index as i32,
+                leader_id: if is_open { node } else { -1 },
+                leader_epoch: if is_open { epoch(partition) } else { -1 },
+                replica_nodes: target.into_iter().chain([node]).collect(),
+                isr_nodes: vec![node],
+                offline_replicas: if is_open { Vec::new() } else { vec![node] },
+            }
+        })
     }
 
     /// Describes topics in the order of their names, from the cursor on until the page is full.
@@ -271,7 +280,11 @@ impl Cluster {
                     name: Some(name.clone()),
                     topic_id: found.map_or(NO_ID, |topic| topic.id),
                     is_internal: is_internal_topic(name),
-                    partitions: shown.iter().map(|one| described(self.placed(one))).collect(),
+                    partitions: found
+                        .iter()
+                        .flat_map(|it| self.placed(it, shown))
+                        .map(described)
+                        .collect(),
                     topic_authorized_operations: rights.operations(Resource::Topic(name)),
                 });
             }

@@ -145,8 +145,8 @@ fn describe(
     let shows_configs = rights.allows(Operation::DescribeConfigs, Resource::Topic(&entry.name));
     let (configs, mut notices) =
         if shows_configs { config_entries(&settings) } else { Default::default() };
-    let moves = Vec::from_iter(topics.pending_moves(&entry).iter().map(|(index, shard)| {
-        format!("partition {index} moves to shard {shard} at the next start")
+    let moves = Vec::from_iter(entry.moves.iter().map(|(index, shard)| {
+        format!("partition {index} moves to shard {} at the next start", shard.0)
     }));
     notices.extend(moves.iter().map(String::as_str));
     encode(&DescribeResponse { name: &entry.name, id: entry.id, configs, partitions, notices })

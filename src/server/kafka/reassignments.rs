@@ -57,7 +57,7 @@ fn plan(
     let partition = topic.partitions.get(index as usize);
     let partition = partition.ok_or_else(|| unknown("the topic has no such partition"))?;
     let to = match asked.replicas.as_deref() {
-        None if topics.pending_moves(topic).contains_key(&index) => partition.shard,
+        None if topic.moves.contains_key(&index) => partition.shard,
         None => {
             return Err(ItemError(Code::NO_REASSIGNMENT_IN_PROGRESS, "no move is pending".into()));
         }
@@ -86,9 +86,9 @@ pub(super) fn list<I>(
     let named = named.flat_map(|it| it.partition_indexes.iter().map(|index| (&it.name, *index)));
     let named: HashSet<(&String, i32)> = named.collect();
     let all = rights.topics(topics.catalogue()).map(|topic| {
-        let moves = topics.pending_moves(topic).iter().filter_map(|(index, to)| {
+        let moves = topic.moves.iter().filter_map(|(index, to)| {
             let from = cluster.node_id(topic.partitions.get(*index as usize)?.shard);
-            let (partition_index, to) = (index.cast_signed(), cluster.node_id(ShardId(*to)));
+            let (partition_index, to) = (index.cast_signed(), cluster.node_id(*to));
             let is_asked =
                 request.topics.is_none() || named.contains(&(&topic.name, partition_index));
             is_asked.then(|| OngoingPartitionReassignment {

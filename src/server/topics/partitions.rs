@@ -78,7 +78,8 @@ impl PartitionTable {
         leaders: Vec<NewLeader>,
     ) -> (TopicEntry, OpenOrders) {
         let (name, effective) = (&topic.name, resolve_and_log(file, defaults, topic));
-        let TopicEntry { mut partitions, tiering, .. } = existing.cloned().unwrap_or_default();
+        let TopicEntry { mut partitions, moves, tiering, .. } =
+            existing.cloned().unwrap_or_default();
         let (mut orders, incomplete) = (Vec::new(), incomplete_partitions(&topic.configs));
         for (index, NewLeader { shard, last }) in (partitions.len() as u32..).zip(leaders) {
             self.loads.add(shard.0.into());
@@ -122,7 +123,7 @@ impl PartitionTable {
         }
         let id = topic_id(&topic.id).into_bytes();
         let configs = topic.configs.clone().into_iter().collect();
-        let entry = TopicEntry { name: name.clone(), id, configs, partitions, tiering };
+        let entry = TopicEntry { name: name.clone(), id, configs, partitions, moves, tiering };
         effective.publish(&entry);
         (entry, orders)
     }

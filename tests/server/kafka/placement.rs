@@ -4,11 +4,15 @@ use super::*;
 use crate::support::kafka::{placement_in, reassignment};
 use crate::support::process::{output_of, ringlog};
 
-/// The broker and the leader epoch of each partition. Each has exactly that replica.
-fn leaders(served: &Served, name: &str) -> Vec<(i32, i32)> {
+fn metadata(served: &Served, name: &str) -> Vec<MetadataResponsePartition> {
     let topics = Some(vec![MetadataRequestTopic { name: Some(name.into()), topic_id: [0; 16] }]);
     let mut response = served.connect(1).ask(12, MetadataRequest { topics, ..Default::default() });
-    let partitions = response.topics.remove(0).partitions;
+    response.topics.remove(0).partitions
+}
+
+/// The broker and the leader epoch of each partition. Each has exactly that replica.
+fn leaders(served: &Served, name: &str) -> Vec<(i32, i32)> {
+    let partitions = metadata(served, name);
     assert!(partitions.iter().all(|one| one.replica_nodes == [one.leader_id]));
     partitions.iter().map(|one| (one.leader_id, one.leader_epoch)).collect()
 }
@@ -40,7 +44,11 @@ fn a_move_is_pending_until_the_next_start_and_raises_only_its_own_epoch() {
     assert_eq!((only.partition_index, &*only.replicas), (0, &[2, 1][..]));
     assert_eq!([&only.adding_replicas, &only.removing_replicas], [&[2], &[1]]);
     assert_eq!([0, 1].map(|index| pending(&served, Some(&[index])).len()), [1, 0]);
-    assert_eq!(leaders(&served, "t"), [(1, 0), (2, 0), (1, 0), (2, 0)]);
+    let shown = metadata(&served, "t");
+    let epochs = shown.iter().map(|one| (one.leader_id, one.leader_epoch));
+    assert!(epochs.eq([(1, 0), (2, 0), (1, 0), (2, 0)]));
+    assert!(shown.iter().map(|one| &*one.replica_nodes).eq([&[2, 1][..], &[2], &[1], &[2]]));
+    assert!(shown.iter().all(|one| one.isr_nodes == [one.leader_id]));
     let served = served.killed_and_restarted().killed_and_restarted();
     assert_eq!(leaders(&served, "t"), [(2, 1), (2, 0), (1, 0), (2, 0)]);
     assert_eq!(pending(&served, None), []);
@@ -156,8 +164,11 @@ fn the_quorum_has_the_controller_as_its_only_voter() {
         let topics = vec![QuorumRequestTopic { topic_name: name.into(), partitions }];
         served.connect(1).ask(2, DescribeQuorumRequest { topics })
     };
+    let a_minute_ago = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64 - 60_000;
     let quorum = ask("__cluster_metadata").topics.remove(0).partitions.remove(0);
+    let caught_up = quorum.current_voters[0].last_caught_up_timestamp;
     let voters = Vec::from_iter(quorum.current_voters.iter().map(|one| one.replica_id));
     assert_eq!((quorum.leader_id, voters, quorum.observers), (1, vec![1], vec![]));
+    assert!(caught_up >= a_minute_ago, "{caught_up}");
     assert_eq!(ask("t").error_code, Code::UNKNOWN_TOPIC_OR_PARTITION);
 }

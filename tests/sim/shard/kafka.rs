@@ -215,6 +215,8 @@ fn a_reader_learns_that_a_crash_took_what_it_has_read() {
         *asked = FetchPartition { current_leader_epoch, last_fetched_epoch, ..*asked };
         let (batches, told) = client.fetch(request).remove(0);
         assert!(batches.is_empty());
+        let is_fenced = told.error_code == Code::FENCED_LEADER_EPOCH;
+        assert_eq!(told.current_leader.leader_epoch, if is_fenced { new } else { -1 });
         (told.error_code, told.diverging_epoch.end_offset)
     };
     assert_eq!(read_on(old, -1), (Code::FENCED_LEADER_EPOCH, -1));

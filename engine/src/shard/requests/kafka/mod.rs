@@ -93,11 +93,7 @@ fn handle_parsed<I: Io>(
         Ok(received) => received,
         Err(unserved) => return refuse(refs, conn, &unserved),
     };
-    if let Request::ApiVersions(request) = &received.request
-        && let Some(kafka) = refs.connections.kafka(conn)
-    {
-        kafka.set_software(&request.client_software_name);
-    }
+    note_software(refs, conn, &received.request);
     let origin = Origin { conn, head: received.head, rights };
     let is_heavy = frame.len() > LIGHT_BYTES_MAX;
     match received.request {
@@ -119,7 +115,8 @@ fn handle_parsed<I: Io>(
             respond(refs, conn, origin.head, response.into());
         }
         Request::DescribeQuorum(request) => {
-            respond(refs, conn, origin.head, quorum::describe(&cluster, &request, rights).into());
+            let response = quorum::describe(&cluster, &request, rights, refs.cx.events.wall());
+            respond(refs, conn, origin.head, response.into());
         }
         Request::ShareGroupHeartbeat(_) => refuse_share_consumer(refs, origin, &received.client_id),
         _ => match guard::kafka::refusal(rights, &received) {
@@ -150,6 +147,15 @@ fn handle_parsed<I: Io>(
         refs.connections.pause_until_drained(conn);
     }
     true
+}
+
+/// Remembers the client's library, which it names in ApiVersions.
+fn note_software<I: Io>(refs: &mut ShardRefs<'_, I>, conn: ConnId, request: &Request) {
+    if let Request::ApiVersions(request) = request
+        && let Some(kafka) = refs.connections.kafka(conn)
+    {
+        kafka.set_software(&request.client_software_name);
+    }
 }
 
 /// Responds like a broker whose share groups are disabled. If the API were not announced at all,

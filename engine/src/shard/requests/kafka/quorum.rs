@@ -8,7 +8,7 @@ use ringlog_kafka::messages::*;
 use crate::access::{Operation, Resource};
 use crate::metadata::cluster::Cluster;
 use crate::metadata::rights::Rights;
-use crate::types::ShardId;
+use crate::types::{ShardId, WallMs};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
@@ -16,6 +16,7 @@ pub(super) fn describe(
     cluster: &Cluster,
     request: &DescribeQuorumRequest,
     rights: &Rights,
+    now: WallMs,
 ) -> DescribeQuorumResponse {
     let refusal = |error_code, why| DescribeQuorumResponse {
         error_code,
@@ -33,7 +34,12 @@ pub(super) fn describe(
         return refusal(Code::UNKNOWN_TOPIC_OR_PARTITION, format!("ask for {METADATA_TOPIC}-0"));
     }
     let leader_id = cluster.node_id(ShardId(0));
-    let current_voters = vec![QuorumReplica { replica_id: leader_id, ..Default::default() }];
+    let current_voters = vec![QuorumReplica {
+        replica_id: leader_id,
+        last_fetch_timestamp: now,
+        last_caught_up_timestamp: now,
+        ..Default::default()
+    }];
     let partitions = vec![QuorumPartition { leader_id, current_voters, ..Default::default() }];
     DescribeQuorumResponse {
         topics: vec![QuorumTopic { topic_name: METADATA_TOPIC.into(), partitions }],
