@@ -27,7 +27,7 @@ mod units;
 
 use std::process::ExitCode;
 
-use ringlog_engine::io::process::signal;
+use ringlog_engine::io::process::{nss, signal};
 use ringlog_measure::{ceiling, drivers, load, machine, metrics, micro, server, stats, sys, text};
 
 use cli::{Command, command_line};
@@ -41,6 +41,7 @@ pub fn main() -> ExitCode {
     if std::env::args_os().next().is_some_and(|name| name == server::program::AS_RINGLOG) {
         return ringlog::cli::main();
     }
+    nss::use_built_in_sources();
     // All cases keep their connections open, so the limit of open files is raised if possible.
     let _ = signal::raise_nofile();
     let (command, sweep) = cli::parse();

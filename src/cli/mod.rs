@@ -139,6 +139,7 @@ impl<E: std::fmt::Display> From<E> for Failure {
 
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
+    crate::io::process::nss::use_built_in_sources();
     let matches = usage::parse(command_line(), tips::TIPS);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     log_to_stderr();

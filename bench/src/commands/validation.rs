@@ -82,12 +82,17 @@ fn render(report: &Report) -> String {
     table.load_style(presets::NOTHING);
     table.set_header(["codec", "records", "validation", "walk", "C library", "ratio"]);
     for row in &report.rows {
+        let advice = if CodecLibrary::CAN_BE_LOADED {
+            format!("install {}", row.library)
+        } else {
+            "not in a static build".into()
+        };
         table.add_row([
             row.codec.to_string(),
             row.records.to_string(),
             format!("{:.0}", row.validation_ns),
             format!("{:.0}", row.walk_ns),
-            row.library_ns.map_or(format!("install {}", row.library), |ns| format!("{ns:.0}")),
+            row.library_ns.map_or(advice, |ns| format!("{ns:.0}")),
             row.ratio.map_or("-".into(), |ratio| format!("{ratio:.2}")),
         ]);
     }

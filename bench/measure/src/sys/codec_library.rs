@@ -30,8 +30,14 @@ impl CodecLibrary {
         }
     }
 
-    /// Returns `None` if the library is not installed.
+    /// A static program cannot load a library, because that would bring a second C library along.
+    pub const CAN_BE_LOADED: bool = !cfg!(target_feature = "crt-static");
+
+    /// Returns `None` if the library is not installed, or cannot be loaded.
     pub fn open(codec: Codec) -> Option<Self> {
+        if !Self::CAN_BE_LOADED {
+            return None;
+        }
         // SAFETY: the name is a C string, and these libraries run no code of note when they load.
         let library = unsafe { libc::dlopen(Self::file_name(codec).as_ptr(), libc::RTLD_NOW) };
         if library.is_null() {
