@@ -100,11 +100,15 @@ fn regression(
     [one, other]: &[Loads; 2],
     trials: TrialSet<'_>,
 ) -> Option<String> {
-    if is_overloaded(trials, &other.paced) {
-        return Some(format!("'{}' does not keep up with the rate", other.name));
+    let (row, baseline) = (format!("'{}'", other.name), format!("'{}'", one.name));
+    // This comes first: with too few trials for a ratio, one stall also looks like an overload.
+    if let Some(why) = comparison.and_then(|it| it.regression(&row, &baseline)) {
+        return Some(why);
     }
-    let Some(comparison) = comparison else { return Some("nothing was compared".into()) };
-    comparison.regression(&format!("'{}'", other.name), &format!("'{}'", one.name))
+    if is_overloaded(trials, &other.paced) {
+        return Some(format!("{row} does not keep up with the rate"));
+    }
+    comparison.is_none().then(|| "nothing was compared".into())
 }
 
 /// The headline, the metrics that it leaves out, and the confidence interval of its first ratio.
