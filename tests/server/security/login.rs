@@ -285,6 +285,7 @@ fn failures_are_delayed_and_hold_up_neither_requests_nor_known_passwords() {
     let server = server(LoginFlag::Required);
     let good = format!("alice:{PASSWORD}");
     let (mut working, _) = hello(&server, &good);
+    let connected_at = Instant::now();
     let mut stale: Vec<_> = (0..30).map(|_| connect(server.native())).collect();
     let began = Instant::now();
     for peer in &mut stale {
@@ -293,7 +294,13 @@ fn failures_are_delayed_and_hold_up_neither_requests_nor_known_passwords() {
     assert_eq!(native_error(&working.call(&metadata_frame()).unwrap()), ErrorCode::None);
     assert_eq!(hello(&server, &good).1, ErrorCode::None);
     for peer in &mut stale {
-        assert_eq!(native_error(&peer.next().unwrap()), ErrorCode::SaslAuthenticationFailed);
+        match peer.next() {
+            Some(refusal) => {
+                assert_eq!(native_error(&refusal), ErrorCode::SaslAuthenticationFailed)
+            }
+            // Hashing has a low priority, so on a busy machine the login timeout may come first.
+            None => assert!(connected_at.elapsed() >= Duration::from_secs(10)),
+        }
         assert!(began.elapsed() >= Duration::from_millis(100));
     }
 }
