@@ -2,7 +2,8 @@
 # Builds the Debian package, and prints its path. [package.metadata.deb] in Cargo.toml lists the
 # contents; this script makes those that the programs generate.
 #
-# Needs: cargo-deb, dpkg-dev, and cargo build --release --workspace (or programs in RINGLOG_BIN_DIR)
+# Needs: cargo-deb, dpkg-dev, python3, and cargo build --release --workspace (or programs in
+#        RINGLOG_BIN_DIR)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=${RINGLOG_BIN_DIR:-target/release}
@@ -41,5 +42,8 @@ cp -r --parents ./*.md docs results/[!0-9]* client/README.md bench/experiments \
   mv docs/* . && rmdir docs
   find . -name '*.md' -exec sed -Ei 's#(\]\((\.\./)*)docs/#\1#g' {} +
 )
+
+packaging/notices.py >"$stage/doc/THIRD-PARTY-NOTICES"
+cp LICENSE "$stage/doc"
 
 cargo deb --package ringlog --no-build --no-strip "$@"

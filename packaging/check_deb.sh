@@ -64,7 +64,7 @@ check_files() {
   for file in /usr/share/man/man1/ringlog{,-serve,-bench}.1.gz \
     /usr/share/bash-completion/completions/ringlog /usr/share/zsh/vendor-completions/_ringlog \
     /usr/share/fish/vendor_completions.d/ringlog.fish \
-    /usr/share/doc/ringlog/{CHANGELOG,operating}.md \
+    /usr/share/doc/ringlog/{CHANGELOG.md,operating.md,THIRD-PARTY-NOTICES} \
     /usr/share/ringlog/{prometheus/ringlog.rules.yml,grafana/ringlog.json}; do
     # Minimal systems tell dpkg to leave manual pages out, so ask for its list.
     grep -qxF "$file" <<<"$(dpkg --listfiles ringlog)" || fail "the package lacks $file"

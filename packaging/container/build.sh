@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds the container image `ringlog` from local files. It needs no registry and no base image.
 #
-# Needs: buildah (or BUILDER=podman, BUILDER=docker), and cargo build --release --workspace (or
-#        programs in RINGLOG_BIN_DIR)
+# Needs: buildah (or BUILDER=podman, BUILDER=docker), python3, and cargo build --release --workspace
+#        (or programs in RINGLOG_BIN_DIR)
 # Usage: packaging/container/build.sh [IMAGE]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -19,5 +19,7 @@ ldd "$ringlog" | grep -o '/[^ ]*' | xargs cp --dereference --parents --target-di
 install -D -m 644 "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" \
   "$context/root/etc/ssl/certs/ca-certificates.crt"
 install -D -m 644 packaging/container/ringlog.toml "$context/root/etc/ringlog/ringlog.toml"
+install -D -m 644 -t "$context/root/usr/share/doc/ringlog" LICENSE
+packaging/notices.py >"$context/root/usr/share/doc/ringlog/THIRD-PARTY-NOTICES"
 cp packaging/container/Containerfile "$context"
 "${BUILDER:-buildah}" build --file "$context/Containerfile" --tag "${1:-ringlog}" "$context"

@@ -14,7 +14,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 STUBS = ["bin/cargo", "bin/rustup", "bin/python3", ".ci/lint-scripts"]
 STUBS += ["scripts/round_trip.sh", "scripts/smoke.sh", "scripts/tiering.sh"]
-STUBS += ["target/debug/examples/without_io_uring"]
+STUBS += ["scripts/dependencies.sh", "target/debug/examples/without_io_uring"]
 
 
 class Skips(unittest.TestCase):

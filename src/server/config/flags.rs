@@ -154,7 +154,8 @@ flags! {
     /// free ports. Repeat the flag or separate with commas for several listeners [default: off]
     kafka: Vec<String>, "RINGLOG_KAFKA" [value_name = "HOST:PORT", value_delimiter = ','];
     /// Like --advertise, for Kafka clients (advertised.listeners): one for each --kafka, in order
-    /// [default: the host of --advertise, or the one that the client connected to]
+    /// [default: the host of --advertise, except on a loopback address that --listen lacks; or else
+    /// the host that the client connected to]
     kafka_advertise: Vec<String>, "RINGLOG_KAFKA_ADVERTISE"
         [value_name = "HOST[:PORT]", value_delimiter = ','];
     /// Serve Prometheus metrics at http://HOST:PORT/metrics, and the health checks /healthz and
