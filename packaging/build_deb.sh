@@ -2,6 +2,8 @@
 # Builds the Debian package, and prints its path. [package.metadata.deb] in Cargo.toml lists the
 # contents; this script makes those that the programs generate.
 #
+# With CPU=x86_64 or CPU=aarch64 it packs the programs that release.sh has built for that CPU.
+#
 # Needs: cargo-deb, dpkg-dev, python3, and cargo build --release --workspace (or programs in
 #        RINGLOG_BIN_DIR)
 set -euo pipefail
@@ -13,15 +15,21 @@ done
 cargo deb --version >/dev/null 2>&1 ||
   { echo "install cargo-deb first: cargo install --locked cargo-deb" >&2; exit 2; }
 
+packed=$bin
+if [ -n "${CPU:-}" ]; then
+  packed=target/$CPU-unknown-linux-gnu/release
+  set -- --target "$CPU-unknown-linux-gnu" "$@"
+fi
+
 stage=target/deb-assets
 rm -rf "$stage"
 mkdir -p "$stage"/{bin,man,doc}
 for program in ringlog ringlog-bench; do
-  strip --remove-section=.comment -o "$stage/bin/$program" "$bin/$program"
+  "${CPU:+$CPU-linux-gnu-}strip" --remove-section=.comment -o "$stage/bin/$program" "$packed/$program"
 done
 
 # The builder's RINGLOG_* variables must not end up in the files.
-generate() { env -i "$stage/bin/$1" "${@:2}"; }
+generate() { env -i "$bin/$1" "${@:2}"; }
 generate ringlog man --dir "$stage/man"
 generate ringlog-bench man >"$stage/man/ringlog-bench.1"
 gzip -9n "$stage"/man/*.1

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Tests ringlog on Debian's kernels, in QEMU, on NVMe drives with a write cache and FUA.
 #
-# Usage: scripts/kernels.sh [PART]...        (default: all of them)
+# Usage: scripts/kernels.sh [PART]...        (default: all but formats)
 #
 #   tests       the tests that depend on the kernel, as a plain user with 8 MiB of locked memory
+#   formats     the tests that depend on the CPU: checksums, codecs and the data of all releases. It
+#               is no default, because only scripts/arm64.sh emulates another architecture
 #   questions   the README's questions of ringlog-bench, scaled down, as that user
 #   late-write  a killed server's write that the drive delays until after the restart
 #   freeze      `fsfreeze` of ext4 under durable appends, 30 times; the newest kernels cannot
@@ -17,7 +19,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/skip.sh
-PACKAGES=(qemu-system-x86 busybox-static kmod cpio xz-utils dmsetup e2fsprogs xfsprogs python3)
+PACKAGES=(qemu-system-{x86,arm} busybox-static kmod cpio xz-utils dmsetup e2fsprogs xfsprogs python3)
 export RINGLOG_BIN_DIR=${RINGLOG_BIN_DIR:-$PWD/target/release}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=scripts/kernels:scripts/memory_limit
 read -ra kernels <<<"${KERNELS:-6.1 6.12}"
@@ -31,7 +33,7 @@ if ! dpkg --status "${PACKAGES[@]}" >/dev/null 2>&1; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${PACKAGES[@]}" >/dev/null
 fi
 for kernel in "${kernels[@]}"; do
-  [ -d "target/kernels/$kernel" ] || [ -n "$(apt-cache pkgnames "linux-image-$kernel" | sed -n "/-${kernel}[.-]/p")" ] ||
+  [ -d "target/kernels/$kernel" ] || [[ $kernel == *+* ]] || [ -n "$(apt-cache pkgnames "linux-image-$kernel" | sed -n "/-${kernel}[.-]/p")" ] ||
     skip "apt knows no Linux $kernel: this needs Debian 12 and apt-get update"
 done
 
@@ -46,7 +48,7 @@ new_machine() { # NAME
 # likely it misses a write to the shadow doorbell, which needs memory barriers only between cores.
 in_guest() { # COMMAND...
   taskset --cpu-list "$core" \
-    scripts/kernels/guest.sh "$kernel" "$([ "$kernel" = 6.1 ] && echo 512 || echo 4096)" "$out" "$@"
+    scripts/kernels/guest.sh "$kernel" "$([ "${kernel%+*}" = 6.1 ] && echo 512 || echo 4096)" "$out" "$@"
 }
 
 # Runs checks for as_user.sh on each file system. ONLY is a pattern for their names.
@@ -55,7 +57,7 @@ as_user() { # PART CHECKS
   for fs in "${file_systems[@]}"; do
     new_machine "$1-$fs"
     grep -E "^(${ONLY:-})" <<<"$2" >"$out/checks"
-    in_guest scripts/kernels/as_user.sh "$fs" || failed=1
+    in_guest scripts/kernels/as_user.sh "$fs" "target${CARGO_BUILD_TARGET:+/$CARGO_BUILD_TARGET}" || failed=1
     rm "$out"/*.drive
   done
   return $failed
@@ -75,6 +77,16 @@ io$t$(test_program tests/io/main.rs io) --test-threads 2 --skip sim::
 process$t$(test_program tests/process/main.rs process)
 server$t$server --test-threads 2 ${modules[*]/%/::} --skip client:: --skip memory_and_descriptors
 cli$t$(test_program tests/cli/main.rs cli) --test-threads 2 journal:: requirements:: --skip remote::"
+}
+
+part_formats() {
+  local t=$'\t' file_systems=("${file_systems[0]}")
+  local released=(data_dirs::a_killed_servers_data_opens_whole features::a_bucket_restores_whole)
+  as_user formats "\
+wire$t$(test_program src/lib.rs ringlog_wire) --test-threads 2
+kafka$t$(test_program src/lib.rs ringlog_kafka) --test-threads 2
+format$t$(test_program tests/format/main.rs format) --test-threads 2
+compat$t$(test_program tests/compat/main.rs compat) --test-threads 2 --exact ${released[*]}"
 }
 
 part_questions() {
@@ -109,7 +121,7 @@ part_power_cuts() {
 for part; do
   declare -F "part_${part//-/_}" >/dev/null ||
     { echo "there is no part named $part; the top of $0 lists them" >&2; exit 2; }
-  [ "$part" != tests ] || test_programs=$(cargo test --workspace --no-run 2>&1) ||
+  [[ ! $part =~ ^(tests|formats)$ ]] || test_programs=$(cargo test --workspace --no-run 2>&1) ||
     { echo "$test_programs" >&2; exit 1; }
 done
 

@@ -2,23 +2,24 @@
 # In the guest: runs the lines of /run/out/checks as a plain user with 8 MiB of locked memory, on a
 # new file system. Each line has a name, a tab and a command, whose output goes to /run/out/NAME.log.
 #
-# Usage: as_user.sh ext4|xfs
+# Usage: as_user.sh ext4|xfs BUILD_DIR        (BUILD_DIR is target, or target/TRIPLE)
 set -euo pipefail
-fs=$1 disk=/run/disk repo=$(readlink /run/out/repo)
+fs=$1 build=$2 disk=/run/disk repo=$(readlink /run/out/repo)
 wipefs --all --quiet /dev/drive/data
 "mkfs.$fs" -q /dev/drive/data
 mkdir $disk && mount /dev/drive/data $disk
 
 # The test programs know the repository's path, and write below it. So it appears there again, with
 # its top directory, engine and target/tmp on the drive, and with no private directory above it.
-mkdir -p $disk/tmp $disk/repo/{engine,target/tmp,target/debug}
-chmod 1777 $disk/tmp $disk/repo $disk/repo/{engine,target/tmp}
-for dir in docs scripts src tests target/debug; do
+mkdir -p $disk/tmp $disk/repo/{engine,"$build"/{tmp,debug}}
+chmod 1777 $disk/tmp $disk/repo $disk/repo/{engine,"$build"/tmp}
+for dir in docs scripts src tests "$build/debug"; do
   [ -d "/run/repo/$dir" ] || continue
   mkdir -p "$disk/repo/$dir" && mount --bind "/run/repo/$dir" "$disk/repo/$dir"
 done
 # The tests start the build in RINGLOG_BIN_DIR. Their own is too slow for emulated CPUs.
-[ ! -e $disk/repo/target/debug/ringlog ] || mount --bind /run/bin/ringlog $disk/repo/target/debug/ringlog
+own=$disk/repo/$build/debug/ringlog
+[ ! -e "$own" ] || mount --bind /run/bin/ringlog "$own"
 mount -t tmpfs -o mode=755 top "/$(echo "$repo" | cut -d / -f 2)"
 mount --bind $disk/tmp /tmp
 mkdir -p "$repo" && mount --rbind $disk/repo "$repo"

@@ -20,6 +20,7 @@ for name in repo kernel bin; do
   mkdir "/host/run/$name"
   mount -o bind "/host$(readlink "/host/run/out/$name")" "/host/run/$name"
 done
+[ "$(uname -m)" = x86_64 ] || mount -o bind /host/run/kernel/usr /host/usr
 mount -t tmpfs tmp /host/tmp
 ip link set lo up
 hostname guest
