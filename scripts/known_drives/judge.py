@@ -1,18 +1,16 @@
 """Runs the benchmark on emulated drives, and compares its headlines with what they can do."""
 
-import dataclasses
 import json
 import os
-import signal
 import subprocess
 import sys
-import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from drive import Drive
+from mount import mounted
 
 BENCH = os.environ.get("RINGLOG_BENCH", "target/release/ringlog-bench")
 TOLERANCE = 0.15
@@ -31,34 +29,6 @@ SMALL_CACHE = Drive(write_mb_per_s=30, cache_gb=2, cache_mb_per_s=120)
 SLOW_NEW_BLOCKS = Drive(write_mb_per_s=90, new_mb_per_s=30)
 
 failures: list[str] = []
-
-
-def run(*words: str | Path) -> str:
-    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
-
-
-@contextmanager
-def mounted(drive: Drive) -> Iterator[Path]:
-    """Yields the directory of a new ext4 on the drive."""
-    with ExitStack() as undo:
-        top = Path(undo.enter_context(tempfile.TemporaryDirectory()))
-        image, directory = top / "image", top / "drive"
-        image.touch()
-        directory.mkdir()
-        words = [Path(__file__).with_name("drive.py"), image, json.dumps(dataclasses.asdict(drive))]
-        server = subprocess.Popen([sys.executable, "-B", *map(str, words)], stdout=subprocess.PIPE)
-        undo.enter_context(server)
-        if server.stdout is None or not server.stdout.readline():
-            sys.exit("the emulated drive did not start")
-        undo.callback(run, "umount", "--lazy", image)
-        device = run("losetup", "--find", "--show", "--direct-io=on", "--sector-size=4096", image)
-        undo.callback(run, "losetup", "--detach", device)
-        # ext4's own journal would add syncs and writes that no simple truth includes.
-        run("mkfs.ext4", "-q", "-O", "^has_journal", "-E", "nodiscard,lazy_itable_init=0", device)
-        run("mount", "-o", "discard" if drive.is_thin else "nodiscard", device, directory)
-        undo.callback(run, "umount", directory)
-        server.send_signal(signal.SIGUSR1)
-        yield directory
 
 
 def bench(directory: Path, *words: str, prefix: tuple[str, ...] = ()) -> Any:

@@ -21,14 +21,12 @@ from pathlib import Path
 import chart
 import readme
 from trials import (
+    KINDS,
+    METRICS,
     PARTITIONS,
     PEAK,
-    RATE,
     SYSTEMS,
     TAILING_PARTITIONS,
-    TAILING_RATE,
-    WITH_CONSUMER,
-    WITH_TAILING,
     Case,
     Setup,
     Trial,
@@ -40,23 +38,19 @@ def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
     """Yields rounds and cases. The systems of one load follow each other, in random order."""
     for number in range(1, rounds + 1):
         order = random.Random(number)
-        for partitions in PARTITIONS:
-            for rate, has_consumer in ((PEAK, False), (RATE, False), (RATE, True)):
+        for kind, rate in dict.fromkeys((metric.kind, metric.rate) for metric in METRICS):
+            for partitions in (TAILING_PARTITIONS,) if kind == "tailing" else PARTITIONS:
                 for system in order.sample(systems, len(systems)):
-                    if system in WITH_CONSUMER or not has_consumer:
-                        yield number, Case(system, partitions, rate, has_consumer)
-        for rate in (PEAK, TAILING_RATE):
-            for system in order.sample(systems, len(systems)):
-                if system in WITH_TAILING:
-                    yield number, Case(system, TAILING_PARTITIONS, rate, is_tailing=True)
+                    if system in KINDS[kind]:
+                        yield number, Case(system, partitions, rate, kind)
 
 
 def measure(cache: Path, case: Case) -> str | None:
     """Returns the line that peers.sh prints, or None if it fails."""
     command = [str(Path(__file__).with_name("peers.sh")), str(cache), case.system]
-    command += ["tailing" if case.is_tailing else str(case.partitions)]
+    command += ["tailing" if case.kind == "tailing" else str(case.partitions)]
     command += [] if case.rate == PEAK else [str(case.rate)]
-    command += ["consume"] if case.has_consumer else []
+    command += [case.kind] if case.kind in ("consume", "slow") else []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as script:
         try:
             output = script.communicate()[0].strip()
@@ -65,7 +59,7 @@ def measure(cache: Path, case: Case) -> str | None:
             script.terminate()
             script.wait()
             raise
-    if script.returncode == 77:  # The script lacks a tool, and has said which.
+    if script.returncode == 77:  # The script lacks a tool or root, and has said so.
         sys.exit(77)
     return output.splitlines()[-1] if script.returncode == 0 and output else None
 

@@ -2,6 +2,7 @@
 # Starts one broker on fresh data, loads it through its own Java client, and prints one line.
 #
 #   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]
+#   peers.sh CACHE_DIR SYSTEM PARTITIONS slow
 #   peers.sh CACHE_DIR SYSTEM tailing [RATE]
 #
 # SYSTEM is one of
@@ -15,22 +16,24 @@
 # second and are timed from then; the line ends in BEHIND if that rate was not kept.
 # With `consume` (Kafka and ringlog), they are timed until a consumer has them. That consumer then
 # drains a backlog of 2 GB, which is not in the page cache.
+# With `slow`, the data lies on an emulated drive of 40 MB/s, which needs root and FUSE. The line has
+# the share of that bandwidth that went to records, with all write-back on the clock.
 # With `tailing` (Kafka and ringlog), the client is the ringlog-bench beside $RINGLOG, which runs its
 # workload of that name over Kafka's protocol.
 #
 # WARM (8) and MEASURE (6) set the seconds. KEEP=1 keeps the folder with the data and the logs.
 # Downloads and data go to CACHE_DIR, so that should be on the disk that is to be measured.
 # compare.py runs this script for all systems and writes a summary.
-# It needs Java 17 with javac, mvn, and for RabbitMQ Debian's apt-get. Nothing is installed.
+# It needs Java 17 with javac, mvn, and for RabbitMQ micromamba. Nothing is installed elsewhere.
 set -euo pipefail
 export LC_ALL=C
 
 fail() { echo "$*" >&2; exit 1; }
 
-[[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^[1-9][0-9]*$ && ${5:-consume} == consume &&
-  ($# != 5 || $3 != tailing) ]] ||
-  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume]]"
-system=$2 partitions=$3 rate=${4:-0}
+[[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^([1-9][0-9]*|slow)$ &&
+  ${5:-consume} == consume && ($# != 5 || $3 != tailing && $4 != slow) && $3:${4:-} != tailing:slow ]] ||
+  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume] | slow]"
+system=$2 partitions=$3 rate=${4:-0} slow_mb_per_s=40
 case $system in
   pulsar | rabbitmq) client=$system ;;
   kafka | kafka-flush | ringlog) client=kafka ;;
@@ -43,7 +46,8 @@ here=$(dirname "$(realpath "$0")")
 # shellcheck source=scripts/skip.sh
 . "$here/../skip.sh"
 need_programs java javac mvn
-[ "$system" != rabbitmq ] || need_programs apt-get
+[ "$system" != rabbitmq ] || need_programs micromamba
+[ "$rate" != slow ] || need_root
 mkdir -p "$1/$client"
 cache=$(realpath "$1")
 jars=$cache/$client
@@ -66,24 +70,10 @@ prepare() {
   fi
 }
 
-# Unpacks Debian's packages into the cache. Their scripts do not run, so no service is set up.
+# Installs conda-forge's build into the cache, because Debian's is years older.
 prepare_rabbitmq() {
-  [ ! -d "$jars/root" ] || return 0
-  rm -rf "$jars/new"
-  mkdir "$jars/new"
-  (cd "$jars/new" && apt-get download rabbitmq-server erlang-{base,asn1,crypto,eldap,ftp,inets} \
-    erlang-{mnesia,os-mon,parsetools,public-key,runtime-tools,snmp,ssl,syntax-tools,tftp} \
-    erlang-{tools,xmerl}) >"$jars/apt.log" 2>&1 || fail "$(tail -n 20 "$jars/apt.log")"
-  local package
-  for package in "$jars"/new/*.deb; do
-    dpkg-deb -x "$package" "$jars/new"
-    rm "$package"
-  done
-  # Debian's start script has Erlang's place built in.
-  # shellcheck disable=SC2016 # The variable is for that script to expand.
-  sed -i --follow-symlinks 's|^\( *ROOTDIR=\)/.*|\1$ERL_ROOTDIR|' \
-    "$jars"/new/usr/lib/erlang/{,erts-*/}bin/erl
-  mv "$jars/new" "$jars/root"
+  [ -x "$jars/root/lib/rabbitmq/sbin/rabbitmq-server" ] ||
+    micromamba create -q -y -p "$jars/root" -c conda-forge rabbitmq-server=4.2 >&2
 }
 
 # Kills processes that the script has started, with all their descendants.
@@ -128,7 +118,7 @@ start() { # NAME PATTERN COMMAND...
 }
 
 start_ringlog() {
-  start ringlog '^kafka on ' "$ringlog" serve --data-dir "$work/data" --listen 127.0.0.1:0 \
+  start ringlog '^kafka on ' "$ringlog" serve --data-dir "$data" --listen 127.0.0.1:0 \
     --kafka "127.0.0.1:$port" --shards 1 "${ringlog_flags[@]}"
 }
 
@@ -143,7 +133,7 @@ listeners=PLAINTEXT://$broker,CONTROLLER://$controller
 advertised.listeners=PLAINTEXT://$broker,CONTROLLER://$controller
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
-log.dirs=$work/data
+log.dirs=$data
 END
   "${java[@]}" -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format --standalone \
     -t ringlogPeerBroker0000A -c "$work/kafka.conf" >"$work/format.log" 2>&1
@@ -188,12 +178,12 @@ END
     -Dotel.sdk.disabled=true -Dpulsar.allocator.exit_on_oom=true \
     -Dio.netty.recycler.maxCapacityPerThread=4096 org.apache.pulsar.PulsarStandaloneStarter \
     --config "$work/pulsar.conf" --no-functions-worker --no-stream-storage \
-    --metadata-dir "$work/data/metadata" --bookkeeper-dir "$work/data/bookie" \
-    --zookeeper-dir "$work/data/unused" --bookkeeper-port $((port + 2))
+    --metadata-dir "$data/metadata" --bookkeeper-dir "$data/bookie" \
+    --zookeeper-dir "$data/unused" --bookkeeper-port $((port + 2))
 }
 
 start_rabbitmq() {
-  local erlang=$jars/root/usr/lib/erlang loopback='{127,0,0,1}'
+  local erlang=$jars/root/lib/erlang loopback='{127,0,0,1}'
   local programs
   programs=$(echo "$erlang"/erts-*/bin)
   cat >"$work/rabbitmq.conf" <<END
@@ -212,14 +202,14 @@ END
     -kernel inet_dist_listen_min $((port + 2)) -kernel inet_dist_listen_max $((port + 2))"
   start epmd 'epmd running' "$programs/epmd" -d -address 127.0.0.1 -port $((port + 1))
   start rabbitmq 'Server startup complete' env -i LANG=C.UTF-8 HOME="$work" \
-    PATH="$erlang/bin:$PATH" ERL_ROOTDIR="$erlang" ERL_INETRC="$work/inetrc" \
+    PATH="$erlang/bin:$PATH" ERL_INETRC="$work/inetrc" \
     ERL_EPMD_ADDRESS=127.0.0.1 ERL_EPMD_PORT=$((port + 1)) \
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="$distribution" \
     RABBITMQ_NODENAME=rabbit@localhost RABBITMQ_DIST_PORT=$((port + 2)) \
     RABBITMQ_CONF_ENV_FILE="$work/none" RABBITMQ_ADVANCED_CONFIG_FILE="$work/none.config" \
     RABBITMQ_CONFIG_FILE="$work/rabbitmq.conf" RABBITMQ_CONFIG_FILES="$work/none" \
-    RABBITMQ_ENABLED_PLUGINS_FILE="$work/plugins" RABBITMQ_MNESIA_BASE="$work/data" \
-    RABBITMQ_LOG_BASE="$work/log" "$jars"/root/usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server
+    RABBITMQ_ENABLED_PLUGINS_FILE="$work/plugins" RABBITMQ_MNESIA_BASE="$data" \
+    RABBITMQ_LOG_BASE="$work/log" "$jars/root/lib/rabbitmq/sbin/rabbitmq-server"
 }
 
 # Prints the version of the server that is measured.
@@ -227,7 +217,7 @@ version() {
   local file
   case $system in
     ringlog) "$ringlog" --version | awk 'NR == 1 { print $2 }'; return ;;
-    rabbitmq) file=$(echo "$jars"/root/usr/lib/rabbitmq/lib/rabbitmq_server-*) ;;
+    rabbitmq) file=$(echo "$jars"/root/lib/rabbitmq/plugins/rabbit-[0-9]*) ;;
     kafka*) file=$(echo "$jars"/lib/kafka_*.jar) ;;
     *) file=$(echo "$jars/lib/$system"-broker-[0-9]*.jar) ;;
   esac
@@ -247,6 +237,32 @@ durable() {
   esac
 }
 
+drive_bytes() {
+  awk '{ printf "%.0f", $7 * 512 }' "/sys/dev/block/$(mountpoint --fs-devno "$DRIVE_DIR")/stat"
+}
+
+# Sends up to 1 GB, with as much in flight as Kafka's producer buffers by default. A server may ack
+# what it has yet to write, or to write a second time. So a trial lasts at least as long as the drive
+# needs for all its bytes, with those of a clean stop and of a sync.
+measure_slow() {
+  local first
+  sync --file-system "$DRIVE_DIR"
+  first=$(drive_bytes)
+  "${load[@]}" -Dwindow=32768 -Drecords=1000000 Load "$label" "$adapter" \
+    "$port" "$partitions" 0 0 40 "${pids[@]}" >"$work/line" 2>"$work/load.log" &
+  wait $!
+  kill "${pids[@]}"
+  wait "${pids[@]}" || true
+  sync --file-system "$DRIVE_DIR"
+  awk -F '[ =]' -v speed="${slow_mb_per_s}e6" -v written=$(($(drive_bytes) - first)) '{
+    for (i = 2; i < NF; i += 2) field[$i] = $(i + 1)
+    spent = field["records"] / field["records/s"] * speed
+    if (spent < written) spent = written
+    bytes = field["records"] * 1000
+    printf "%s share=%.3f written=%.2f\n", $0, bytes / spent, written / bytes
+  }' "$work/line"
+}
+
 read -ra ringlog_flags <<<"${RINGLOG_FLAGS:-}"
 if [[ $system == ringlog || $partitions == tailing ]]; then
   ringlog=$(command -v "${RINGLOG:-ringlog}") || fail "set RINGLOG, or put ringlog on the PATH"
@@ -256,8 +272,13 @@ prepare
 [ "$system" != rabbitmq ] || prepare_rabbitmq
 # The downloads are done, and the rest needs only loopback.
 [ -n "${IN_RENO_NAMESPACE:-}" ] || exec "$here/../with_reno.sh" "$here/peers.sh" "$@"
+[[ $rate != slow || -n ${DRIVE_DIR:-} ]] ||
+  exec unshare --mount python3 -B "$here/../known_drives/mount.py" \
+    "{\"write_mb_per_s\": $slow_mb_per_s, \"read_mb_per_s\": $slow_mb_per_s, \"sync_ms\": 0.5}" \
+    "$here/peers.sh" "$@"
 
 work=$(mktemp -d "$cache/run.XXXXXX")
+data=${DRIVE_DIR:-$work}/data
 trap finish EXIT
 trap 'exit 130' INT TERM HUP
 cd "$work"
@@ -276,6 +297,7 @@ done
 java+=(--add-opens=java.management/sun.management=ALL-UNNAMED
   --add-opens=jdk.management/com.sun.management.internal=ALL-UNNAMED)
 broker_java=("${java[@]}" -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -Xms2g -Xmx2g -XX:+AlwaysPreTouch)
+load=("${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch)
 
 case $system in
   kafka-flush) start_kafka log.flush.interval.messages=1 ;; # The default of flush.messages.
@@ -288,8 +310,11 @@ label+=" congestion=$(cat /proc/sys/net/ipv4/tcp_congestion_control)"
 if [ "$partitions" = tailing ]; then
   "$here/tailing.py" "$label" "$ringlog-bench" --kafka "127.0.0.1:$port" --pid "${pids[0]}" \
     --rate "$rate" --warm-up "${WARM:-8}" --duration "${MEASURE:-6}s" --dir . 2>"$work/load.log" &
+elif [ "$rate" = slow ]; then
+  measure_slow
+  exit
 else
-  "${java[@]}" -XX:+UseG1GC -Xms1g -Xmx1g -XX:+AlwaysPreTouch Load "$label" "$adapter" \
+  "${load[@]}" Load "$label" "$adapter" \
     "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
 fi
 wait $!

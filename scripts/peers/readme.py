@@ -4,13 +4,13 @@ import shlex
 import textwrap
 
 from trials import (
-    CONSUMER_METRICS,
+    KINDS,
+    METRICS,
     P99,
     PARTITIONS,
-    PRODUCER_METRICS,
+    PER_CORE,
+    SHARE,
     SYSTEMS,
-    TAILING_METRICS,
-    THROUGHPUT,
     Metric,
     Result,
     Trial,
@@ -43,10 +43,12 @@ def against_best(trials: list[Trial], metric: Metric) -> str:
 def headline(trials: list[Trial]) -> list[str]:
     is_durable = all(trial.durable for trial in trials if trial.case.system == "ringlog")
     subject = "Durable appends" if is_durable else "Appends that ringlog does not flush"
-    throughput, latency = against_best(trials, THROUGHPUT), against_best(trials, P99)
-    claim = f"ringlog's peak throughput is {throughput}" if throughput else "results so far"
-    sentences = [f"Its {P99.name} is {latency} (less is better)."] if throughput and latency else []
-    if throughput:
+    per_core, share, latency = (against_best(trials, it) for it in (PER_CORE, SHARE, P99))
+    claim = f"ringlog's {PER_CORE.name} is {per_core}" if per_core else "results so far"
+    sentences = [f"Its {SHARE.name} is {share}."] if per_core and share else []
+    if per_core and latency:
+        sentences.append(f"Its {P99.name} is {latency} (less is better).")
+    if per_core:
         sentences.append("Each ratio is against the best other durable system in that metric.")
     return [f"# {subject}: {claim}", " ".join(sentences)]
 
@@ -63,7 +65,8 @@ def table(header: list[str], rows: list[list[str]], align: str) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
-def medians(trials: list[Trial], partitions: int, metrics: tuple[Metric, ...]) -> str:
+def medians(trials: list[Trial], partitions: int, kind: str) -> str:
+    metrics = [metric for metric in METRICS if metric.kind == kind]
     columns = [results(trials, metric, partitions) for metric in metrics]
     labels = {system: result.label for column in columns for system, result in column.items()}
     rows = [
@@ -71,15 +74,15 @@ def medians(trials: list[Trial], partitions: int, metrics: tuple[Metric, ...]) -
         for system in SYSTEMS
         if system in labels
     ]
-    header = [partition_count(partitions), *(f"{metric.name}, {metric.unit}" for metric in metrics)]
-    return table(header, rows, "---:") if rows else ""
+    titles = (f"{metric.name}, {metric.unit}" if metric.unit else metric.name for metric in metrics)
+    return table([partition_count(partitions), *titles], rows, "---:") if rows else ""
 
 
 def losses(trials: list[Trial]) -> str:
     """Lists every median of another system that is better than ringlog's."""
     lines = []
     for partitions in PARTITIONS:
-        for metric in PRODUCER_METRICS + CONSUMER_METRICS + TAILING_METRICS:
+        for metric in METRICS:
             found = results(trials, metric, partitions)
             if (ours := found.pop("ringlog", None)) is None:
                 continue
@@ -123,7 +126,16 @@ def method(trials: list[Trial]) -> list[str]:
         "a single node without replicas, started on fresh data for each trial. One thread sends "
         "records of 1,000 bytes through the system's Java client, to the partitions in turn, with "
         "a linger of 1 ms where the client has batches. The peak is measured with 1,024 records in "
-        "flight. At a fixed rate, a record's latency counts from the moment it was due."
+        "flight. At a fixed rate, a record's latency counts from the moment it was due. Java's "
+        "client can limit the peak, so the throughput for one server core is the records at the "
+        "peak over the CPU time of the server's processes. It leaves out the kernel's write-back."
+    )
+    slow = (
+        "The slow drive is emulated, with 40 MB/s, 0.5 ms for a cache flush, and ext4. A trial "
+        "sends for 40 s or 1 GB, without a warm-up, with 32,768 records in flight. The share is "
+        "the bytes of values over those that the drive could have written meanwhile. Write-back is "
+        "on the clock: a trial lasts at least as long as the drive needs for all its bytes, with "
+        "those of a clean stop and of a sync."
     )
     consumer = (
         "End-to-end latency lasts until Kafka's Java consumer, with its defaults, has the record. "
@@ -153,8 +165,11 @@ def method(trials: list[Trial]) -> list[str]:
     )
     return [
         load,
-        consumer if any(trial.case.has_consumer for trial in trials) else "",
-        tailing if any(trial.case.is_tailing for trial in trials) else "",
+        *(
+            text
+            for kind, text in (("slow", slow), ("consume", consumer), ("tailing", tailing))
+            if any(trial.case.kind == kind for trial in trials)
+        ),
         congestion,
         machine,
         f"```sh\n{command}\n```",
@@ -166,11 +181,7 @@ def render(trials: list[Trial]) -> str:
         *headline(trials),
         "![Peak throughput and p99 latency of each system](chart.svg)",
         "Each value is the median of one trial in each round, with their range.",
-        *(
-            medians(trials, partitions, metrics)
-            for metrics in (PRODUCER_METRICS, CONSUMER_METRICS, TAILING_METRICS)
-            for partitions in PARTITIONS
-        ),
+        *(medians(trials, partitions, kind) for kind in KINDS for partitions in PARTITIONS),
         "## Where ringlog loses",
         losses(trials),
         "## Systems and method",

@@ -25,8 +25,8 @@ def main() -> None:
     latencies = measured["end_to_end"]["quantiles_ms"]
     is_behind = rate < KEPT_SHARE * float(flags[flags.index("--rate") + 1])
     print(
-        f"{label} records/s={rate:.0f} p50_ms={latencies[P50]:.2f} p99_ms={latencies[P99]:.2f}",
-        f"cpu_s_per_million={measured['server_cores'] * 1e6 / rate:.1f}{' BEHIND' * is_behind}",
+        f"{label} records/s={rate:.0f} p50_ms={latencies[P50]:.2f}",
+        f"p99_ms={latencies[P99]:.2f}{' BEHIND' * is_behind}",
     )
 
 

@@ -17,10 +17,14 @@ SYSTEMS = {
 PARTITIONS = (1, 100)
 # The two loads, in records per second. The rate 0 stands for a closed loop.
 PEAK, RATE = 0, 10_000
-# The systems that also run with a consumer. Both get the same one, Kafka's.
-WITH_CONSUMER = ("ringlog", "kafka")
-# The systems that also run ringlog-bench's workload `tailing`, its partitions and its fixed rate.
-WITH_TAILING = ("ringlog", "kafka", "kafka-flush")
+# The kinds of trial, each with the systems that run it. The consumer is Kafka's, and `tailing` is a
+# workload of ringlog-bench.
+KINDS = {
+    "produce": tuple(SYSTEMS),
+    "slow": ("ringlog", "kafka", "kafka-flush", "pulsar"),
+    "consume": ("ringlog", "kafka"),
+    "tailing": ("ringlog", "kafka", "kafka-flush"),
+}
 TAILING_PARTITIONS, TAILING_RATE = 100, 20_000
 
 
@@ -29,8 +33,7 @@ class Case:
     system: str
     partitions: int
     rate: int
-    has_consumer: bool = False
-    is_tailing: bool = False
+    kind: str
 
 
 @dataclass(frozen=True)
@@ -62,8 +65,7 @@ class Trial:
     @staticmethod
     def parse(line: str, round: int, case: Case, setup: Setup) -> "Trial":
         fields = dict(word.split("=", 1) for word in line.split() if "=" in word)
-        wanted = CONSUMER_METRICS if case.has_consumer else PRODUCER_METRICS
-        wanted = TAILING_METRICS if case.is_tailing else wanted
+        wanted = [metric for metric in METRICS if metric.kind == case.kind]
         return Trial(
             round=round,
             case=case,
@@ -84,29 +86,31 @@ class Metric:
     # The field of peers.sh's line, and the load under which it counts.
     field: str
     rate: int
+    kind: str = "produce"
     more_is_better: bool = False
-    has_consumer: bool = False
-    is_tailing: bool = False
 
 
 THROUGHPUT = Metric("peak throughput", "records/s", "records/s", PEAK, more_is_better=True)
 P50 = Metric(f"p50 latency at {RATE:,} records/s", "ms", "p50_ms", RATE)
 P99 = Metric(f"p99 latency at {RATE:,} records/s", "ms", "p99_ms", RATE)
-CPU = Metric("server CPU time at the peak", "s per million records", "cpu_s_per_million", PEAK)
-PRODUCER_METRICS: tuple[Metric, ...] = (THROUGHPUT, P50, P99, CPU)
-CONSUMER_METRICS: tuple[Metric, ...] = (
-    Metric(f"end-to-end p50 at {RATE:,} records/s", "ms", "p50_ms", RATE, has_consumer=True),
-    Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, has_consumer=True),
-    Metric("backlog drain", "MB/s", "drain_mb/s", RATE, more_is_better=True, has_consumer=True),
+PER_CORE = Metric(
+    "throughput for one server core", "records/s", "records/cpu_s", PEAK, more_is_better=True
 )
+SHARE = Metric("share of a slow drive", "", "share", PEAK, "slow", more_is_better=True)
 AT_RATE = f"at {TAILING_RATE:,} records/s"
-TAILING_METRICS = (
-    Metric("tailing peak", "records/s", "records/s", PEAK, more_is_better=True, is_tailing=True),
-    Metric(f"tailing p50 {AT_RATE}", "ms", "p50_ms", TAILING_RATE, is_tailing=True),
-    Metric(f"tailing p99 {AT_RATE}", "ms", "p99_ms", TAILING_RATE, is_tailing=True),
-    Metric(
-        f"tailing server CPU time {AT_RATE}", CPU.unit, CPU.field, TAILING_RATE, is_tailing=True
-    ),
+METRICS = (
+    PER_CORE,
+    THROUGHPUT,
+    P50,
+    P99,
+    SHARE,
+    Metric("write amplification on that drive", "", "written", PEAK, "slow"),
+    Metric(f"end-to-end p50 at {RATE:,} records/s", "ms", "p50_ms", RATE, "consume"),
+    Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, "consume"),
+    Metric("backlog drain", "MB/s", "drain_mb/s", RATE, "consume", more_is_better=True),
+    Metric("tailing peak", "records/s", "records/s", PEAK, "tailing", more_is_better=True),
+    Metric(f"tailing p50 {AT_RATE}", "ms", "p50_ms", TAILING_RATE, "tailing"),
+    Metric(f"tailing p99 {AT_RATE}", "ms", "p99_ms", TAILING_RATE, "tailing"),
 )
 
 
@@ -150,7 +154,7 @@ def results(trials: list[Trial], metric: Metric, partitions: int) -> dict[str, R
     """Returns the result of each system that has trials under this load."""
     found = {}
     for system in SYSTEMS:
-        case = Case(system, partitions, metric.rate, metric.has_consumer, metric.is_tailing)
+        case = Case(system, partitions, metric.rate, metric.kind)
         own = [trial for trial in trials if trial.case == case]
         if values := [trial.metrics[metric.field] for trial in own]:
             found[system] = Result(

@@ -15,7 +15,8 @@ import java.util.stream.Stream;
  * of results. Any record that is refused or gets no ack ends the run with an error.
  *
  * <p>Arguments: LABEL ADAPTER PORT PARTITIONS RATE WARM_SECONDS SECONDS SERVER_PID... A rate of 0
- * means a closed loop.
+ * means a closed loop. The properties `window` and `records` limit the records in flight in that
+ * loop, and those of a run.
  */
 public final class Load {
   static final String HOST = "127.0.0.1";
@@ -24,7 +25,8 @@ public final class Load {
   static final int BATCH_BYTES = 128 << 10;
   static final int VALUE_BYTES = 1000;
 
-  private static final int CLOSED_WINDOW = 1024;
+  private static final int CLOSED_WINDOW = Integer.getInteger("window", 1024);
+  private static final int RECORDS_MAX = Integer.getInteger("records", 1 << 25);
   /** Only bounds the memory: a record that waits for room is still timed from when it was due. */
   private static final int OPEN_WINDOW = 32768;
   /** The unit of the times in /proc/PID/stat. */
@@ -49,7 +51,7 @@ public final class Load {
   private final int partitions;
   private final long rate;
   private final byte[][] values = new byte[4096][VALUE_BYTES];
-  private final int[] micros = new int[1 << 25];
+  private final int[] micros = new int[RECORDS_MAX];
 
   private Load(Adapter adapter, int partitions, long rate) {
     this.adapter = adapter;
@@ -146,10 +148,11 @@ public final class Load {
     Arrays.sort(load.micros, 0, records);
     boolean behind = records / elapsed < 0.97 * rate;
     return String.format(Locale.ROOT,
-        "%s partitions=%d rate=%s records/s=%.0f p50_ms=%.2f p99_ms=%.2f cpu_s_per_million=%.1f",
-        args[0], partitions, rate == 0 ? "closed" : rate, records / elapsed,
+        "%s partitions=%d rate=%s records=%d records/s=%.0f p50_ms=%.2f p99_ms=%.2f"
+            + " records/cpu_s=%.0f",
+        args[0], partitions, rate == 0 ? "closed" : rate, records, records / elapsed,
         load.micros[records / 2] / 1e3, load.micros[(int) (records * 0.99)] / 1e3,
-        processor * 1e6 / records) + adapter.finish() + (behind ? " BEHIND" : "");
+        records / processor) + adapter.finish() + (behind ? " BEHIND" : "");
   }
 
   public static void main(String[] args) {
