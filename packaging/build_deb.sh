@@ -41,7 +41,7 @@ generate ringlog serve --print-config |
 # The manual comes with the files that it links to. The pages of docs/ move up by one directory, and
 # the links into and out of it follow them. Results that begin with a date are the builder's own.
 cp -r --parents ./*.md docs results/[!0-9]* client/README.md bench/experiments \
-  scripts/{README.md,kafka_clients,prepare_device.sh} \
+  scripts/{README.md,kafka_clients,prepare_device.sh} tests/fixtures/native_frames.md \
   packaging/{container,grafana,prometheus,haproxy.cfg,ringlog.service} "$stage/doc"
 (
   cd "$stage/doc"

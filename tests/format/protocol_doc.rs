@@ -1,4 +1,4 @@
-//! The protocol's two pages and the code agree: every example can be decoded and gives the same
+//! The protocol's pages and the code agree: every example frame can be decoded and gives the same
 //! bytes when encoded, every message has an example, and the tables are complete.
 
 use std::collections::BTreeMap;
@@ -30,7 +30,8 @@ use ringlog_wire::types::{AckLevel, Handle, Offset, ShardId};
 
 const PAGE: &str = concat!(
     include_str!("../../docs/protocol.md"),
-    include_str!("../../docs/reference/protocol.md")
+    include_str!("../../docs/reference/protocol.md"),
+    include_str!("../fixtures/native_frames.md")
 );
 const ID: [u8; 16] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
 const HANDLE: Handle = Handle(0x0001_0005);
