@@ -4,6 +4,10 @@ Usage: replay.py DIR CUTS NAME...        as root, in a mount namespace of its ow
 
 dm-log-writes logs a FUA write when it completes, and any other write only with the next flush. So
 each prefix of its log is a state in which a power cut can leave a drive with a write cache.
+
+That can raise a false alarm: if two flushes overtake each other, two writes of one block change
+places. The log then has the shorter contents of a segment's last block directly after the longer
+ones, which the drive never saw in that order.
 """
 
 import itertools
