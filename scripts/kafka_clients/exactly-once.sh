@@ -10,7 +10,7 @@ jars=$cache/exactly-once
 
 install_tools() {
   install_jars
-  install_maven "$jars" org.apache.kafka:{kafka-streams,connect-mirror}:4.3.1
+  install_maven "$jars" org.apache.kafka:{kafka-streams,connect-mirror}:4.4.0
   classpath="$jars/*:$classpath" compile Kill ExactlyOnce StreamsSums Copiers
 }
 start_suite() { :; }

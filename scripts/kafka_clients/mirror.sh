@@ -2,7 +2,7 @@
 # are those of mirror.properties; only the two addresses are replaced.
 
 limit_s=300
-version=4.3.1
+version=4.4.0
 tree=$cache/mirror-$version
 
 install_tools() {
