@@ -25,8 +25,9 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
     let _alone = alone();
     let words = "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --smoke";
     // With direct I/O the server's own counter is exact, so that other programs' writes to the
-    // device do not count against the limit.
-    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync"];
+    // device do not count against the limit. The rate is so low that the live records do not use
+    // it up either, even if those programs starve the reader for minutes.
+    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync", "--rate=20"];
     for (size, flags) in [("--log 48MiB", &[][..]), ("--log 8GiB --max-write 300MiB", &direct)] {
         let result = measure(words.split(' ').chain(size.split(' ')).chain(flags.iter().copied()));
         let rows = result["rows"].as_array().unwrap();

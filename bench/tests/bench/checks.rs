@@ -27,14 +27,16 @@ fn a_comparison_fails_only_if_its_second_side_is_the_slow_one() {
         &format!("compare --flush=os slow=--flush=group:100ms {load}"),
         "'slow'",
     );
-    // Only the peak is compared, which a busy machine cannot take for an overload.
+    // Only the peak is compared, which a busy machine cannot take for an overload. With two
+    // requests in flight, the slow side stays far below what even a starved fast one reaches.
     let question = "question = '?'\nseconds = 0.2\nrounds = 5\n\
                     row = [{ name = 'a', work = 'produce', flags = '--flush A' },\n\
                     { name = 'b', work = 'produce', flags = '--flush B', against = 'a' }]";
     for (a, b, code) in [("os", "group:100ms", 3), ("group:100ms", "os", 0)] {
         let text = question.replace('A', a).replace('B', b);
         fs::write(dir.path().join("q.toml"), text).unwrap();
-        let (found, said) = check(dir.path(), "run q.toml --batch 20 --check");
+        let (found, said) =
+            check(dir.path(), "run q.toml --batch 20 --connections 1 --window 2 --check");
         assert_eq!(found, code, "{said}");
     }
 }
