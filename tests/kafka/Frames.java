@@ -2,7 +2,7 @@
 // own classes write them. Each number and string follows from the name of its field, so that a
 // reader can tell whether it has put them into the right fields.
 //
-//   . scripts/kafka.sh && kafka_jars target/kafka
+//   . scripts/kafka.sh && kafka_jars "$PWD/target/kafka"
 //   java -cp 'target/kafka/lib/*' tests/kafka/Frames.java
 
 import java.nio.ByteBuffer;
