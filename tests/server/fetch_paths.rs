@@ -19,6 +19,7 @@ use ringlog_engine::format::batch;
 use ringlog_engine::io::Io;
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
+use ringlog_engine::io::host::cpu::residency;
 use ringlog_engine::io::op::OpenHow;
 use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
@@ -218,10 +219,9 @@ fn a_lagging_consumer_is_read_ahead_of() {
     }
 }
 
+/// A read with `RWF_NOWAIT` would not do, because it can fail on a cached page.
 fn is_cached(log: &Path, pos: u64) -> bool {
-    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-    let file = BlockingFs::new(&mut io, Pool::new(1 << 20)).open(log, OpenHow::default());
-    io.is_resident(file.unwrap(), pos, 1)
+    residency(&std::fs::File::open(log).unwrap(), pos, 1).unwrap().resident == 1
 }
 
 #[test]
