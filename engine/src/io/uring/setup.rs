@@ -370,9 +370,8 @@ mod tests {
                 if size.bytes() <= max { Ok(size) } else { Err(Errno(libc::ENOMEM)) }
             }
         };
-        let smaller = RingSize { entries: 1024, completions: 8192 };
-        let (size, _) = make_on(KERNEL_MIN, RingSize::of(4096), fits(smaller.bytes())).unwrap();
-        assert_eq!(size, smaller);
+        let (size, _) = make_on(KERNEL_MIN, RingSize::of(4096), fits(256 << 10)).unwrap();
+        assert_eq!(size, RingSize { entries: 1024, completions: 8192 });
         let text = make_on(KERNEL_MIN, RingSize::of(1024), fits(0)).unwrap_err().to_string();
         for part in ["KiB", "LimitMEMLOCK", "--ulimit memlock", "Kubernetes", "ulimit -l"] {
             assert!(text.contains(part), "{part} is not in: {text}");
