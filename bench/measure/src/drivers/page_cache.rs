@@ -81,7 +81,7 @@ pub fn warm(files: &[File]) -> io::Result<Option<f64>> {
     let (mut cached, mut all) = (0, 0);
     for file in files {
         let len = file.metadata()?.len();
-        let file_pages = len.div_ceil(sys::page_bytes());
+        let file_pages = len.div_ceil(ringlog_engine::io::page_bytes());
         let is_there = sys::cached_pages(file, len).is_ok_and(|pages| pages >= file_pages);
         let mut pos = if is_there { len } else { 0 };
         while pos < len && !sys::stopped() {

@@ -17,7 +17,7 @@ pub fn available_bytes() -> Option<u64> {
 pub fn reclaimed_on_request() -> u64 {
     let counters = fs::read_to_string("/proc/vmstat").unwrap_or_default();
     let pages = counters.lines().find_map(|it| it.strip_prefix("pgsteal_proactive ")?.parse().ok());
-    pages.unwrap_or(0_u64) * crate::sys::page_bytes()
+    pages.unwrap_or(0_u64) * ringlog_engine::io::page_bytes()
 }
 
 /// Counts the reports of free pages to the hypervisor since boot. Each may stall the virtual disk.

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use io_uring::{IoUring, opcode, types};
 use memmap2::{MmapMut, MmapOptions};
+use ringlog_engine::io::page_bytes;
 use ringlog_engine::io::sim::Prng;
 use rustix::event::epoll::{self, EventData, EventFlags};
 use rustix::fs::{self, Advice, FallocateFlags};
@@ -140,11 +141,6 @@ pub fn cached_pages_from(file: &File, pos: u64, len: u64) -> io::Result<u64> {
     let ret = unsafe { libc::mincore(map.as_mut_ptr().cast(), map.len(), pages.as_mut_ptr()) };
     check(ret.into())?;
     Ok(pages.iter().filter(|page| *page & 1 != 0).count() as u64)
-}
-
-pub fn page_bytes() -> u64 {
-    // SAFETY: sysconf(3) takes no pointers.
-    unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }
 }
 
 /// Number of extents of a file (FIEMAP); `None` if the file system does not tell.
