@@ -196,6 +196,4 @@ pub struct InventoryTopic {
     pub mode: TieringMode,
     /// The directory of each partition, or `None` if it is offline.
     pub dirs: Vec<Option<PathBuf>>,
-    /// The shard of each partition after the pending moves.
-    pub next_shards: Vec<u16>,
 }

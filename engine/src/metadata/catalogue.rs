@@ -145,6 +145,12 @@ pub struct TopicEntry {
 }
 
 impl TopicEntry {
+    /// The shard of each partition after the pending moves.
+    pub fn next_shards(&self) -> Vec<u16> {
+        let next = |one: &PartitionEntry| self.moves.get(&one.index).unwrap_or(&one.shard).0;
+        self.partitions.iter().map(next).collect()
+    }
+
     pub fn has_config(&self, name: &str) -> bool {
         self.configs.iter().any(|(key, _)| key == name)
     }

@@ -267,10 +267,7 @@ impl Topics {
             let dir = |index| Some(dirs.online(dirs.place(name, index)?)?.log_dir(name, index));
             let dirs = entry.partitions.iter().map(|one| dir(one.index)).collect();
             let mode = effective.settings.log.tiering.mode;
-            let next_shard =
-                |one: &PartitionEntry| entry.moves.get(&one.index).unwrap_or(&one.shard).0;
-            let next_shards = entry.partitions.iter().map(next_shard).collect();
-            Arc::new(InventoryTopic { entry: Arc::clone(entry), settings, mode, dirs, next_shards })
+            Arc::new(InventoryTopic { entry: Arc::clone(entry), settings, mode, dirs })
         };
         let topics = self.catalogue().topics().iter();
         topics

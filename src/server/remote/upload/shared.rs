@@ -222,7 +222,7 @@ impl UploadContext {
                 .catalogue
                 .overrides
                 .insert(name.clone(), topic.entry.configs.iter().cloned().collect());
-            known.catalogue.placement.shards.insert(name.clone(), topic.next_shards);
+            known.catalogue.placement.shards.insert(name.clone(), topic.entry.next_shards());
             let (id, settings) = (render_uuid(uuid), topic.settings);
             known.catalogue.topics.push(RootTopic { name, id, settings, partitions });
         }
