@@ -9,7 +9,7 @@ use ringlog_kafka::stored::is_internal_topic;
 use ringlog_kafka::{ApiKey, Code, ParsedRequest, Request, Response};
 
 use super::catalogue::{Catalogue, PartitionEntry, TopicEntry};
-use super::named::{NO_ID, Named, epoch, is_open, once_each};
+use super::named::{NO_ID, Named, epoch, once_each};
 use super::rights::Rights;
 use crate::access::Operation::Describe;
 use crate::access::Resource;
@@ -79,7 +79,7 @@ impl Cluster {
         nodes: &mut Vec<NodeEndpoint>,
     ) -> LeaderIdAndEpoch {
         let is_wanted = matches!(error, Code::NOT_LEADER_OR_FOLLOWER | Code::FENCED_LEADER_EPOCH);
-        let Some(partition) = partition.ok().filter(|one| is_wanted && is_open(one)) else {
+        let Some(partition) = partition.ok().filter(|one| is_wanted && one.gauges.is_open()) else {
             return LeaderIdAndEpoch::default();
         };
         let leader_id = self.node_id(partition.shard);
@@ -238,7 +238,7 @@ impl Cluster {
         partitions: &[PartitionEntry],
     ) -> impl Iterator<Item = MetadataResponsePartition> {
         partitions.iter().map(|partition| {
-            let (node, is_open) = (self.node_id(partition.shard), is_open(partition));
+            let (node, is_open) = (self.node_id(partition.shard), partition.gauges.is_open());
             let target = topic.moves.get(&partition.index).map(|to| self.node_id(*to));
             MetadataResponsePartition {
                 error_code: if is_open { Code::NONE } else { Code::LEADER_NOT_AVAILABLE },

@@ -60,7 +60,7 @@ impl<'c> Named<'c> {
     /// fenced: only then does it check whether the log was truncated.
     pub fn led_by(self, shard: ShardId, index: i32, known_epoch: i32) -> Result<Handle, Code> {
         let partition = self.partition(index)?;
-        if partition.shard != shard || !is_open(partition) {
+        if partition.shard != shard || !partition.gauges.is_open() {
             return Err(Code::NOT_LEADER_OR_FOLLOWER);
         }
         match known_epoch.cmp(&epoch(partition)) {
@@ -71,14 +71,9 @@ impl<'c> Named<'c> {
     }
 }
 
-/// The leader epoch. It is current only after [`is_open`] has returned true.
+/// The leader epoch. It is current only after `Gauges::is_open` has returned true.
 pub fn epoch(partition: &PartitionEntry) -> i32 {
     partition.gauges.epoch.load(Relaxed) as i32
-}
-
-/// False for a partition that is offline, or so new that its shard has not opened it yet.
-pub fn is_open(partition: &PartitionEntry) -> bool {
-    partition.gauges.is_open()
 }
 
 /// Kafka's code for an error. ringlog's own codes map to retriable Kafka errors.

@@ -14,7 +14,7 @@ use super::offsets::Offsets;
 use super::round::{Round, TransactionalProducer};
 use crate::access::Operation::Read;
 use crate::metadata::catalogue::Catalogue;
-use crate::metadata::named::{Named, epoch, is_open};
+use crate::metadata::named::{Named, epoch};
 use crate::metadata::rights::Rights;
 
 /// Kafka's `offset.metadata.max.bytes`.
@@ -75,7 +75,8 @@ pub(super) fn commit(
             return Err(Code::OFFSET_METADATA_TOO_LARGE);
         }
         // An offset beyond the log end was never read, so no truncation affects it.
-        let is_in_log = is_open(partition) && stored.offset <= partition.gauges.now().staged;
+        let is_in_log =
+            partition.gauges.is_open() && stored.offset <= partition.gauges.now().staged;
         let log_epoch = is_in_log.then(|| epoch(partition));
         let offset = Offset::new(one.partition_index, &stored, log_epoch);
         let growth = offsets.growth(&topic.name, &offset);

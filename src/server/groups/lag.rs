@@ -16,7 +16,6 @@ use crate::access::{Operation::Describe, Resource};
 use crate::errors::ErrorCode;
 use crate::messages::{ReturnAddress, ShardBox};
 use crate::metadata::catalogue::{Catalogue, TopicEntry};
-use crate::metadata::named::is_open;
 use crate::metadata::rights::Rights;
 use crate::metrics::reports::{LagReport, TopicLag};
 use crate::protocol::stats::{GroupLag, LagResponse};
@@ -134,7 +133,7 @@ fn progress<'a>(
     for entry in offsets {
         let partition =
             usize::try_from(entry.partition).ok().and_then(|at| topic.partitions.get(at));
-        let Some(partition) = partition.filter(|one| is_open(one)) else { continue };
+        let Some(partition) = partition.filter(|one| one.gauges.is_open()) else { continue };
         let Ok(offset) = u64::try_from(entry.offset) else { continue };
         let end = partition.gauges.high_watermark.load(Relaxed) as u64;
         let sum: &mut Progress = found.get_or_insert_default();

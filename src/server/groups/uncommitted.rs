@@ -12,7 +12,6 @@ use super::membership::Membership;
 use super::offsets::Offsets;
 use super::round::MonotonicMs;
 use crate::metadata::catalogue::{Catalogue, PartitionEntry};
-use crate::metadata::named::is_open;
 use crate::types::Handle;
 
 /// One group's partitions without a committed offset as of the last report, sorted by handle.
@@ -74,7 +73,7 @@ impl<'a> UncommittedScan<'a> {
             };
             self.watches_left = left;
             for (index, partition) in (0..).zip(&topic.partitions) {
-                if known.contains(&index) || !is_open(partition) {
+                if known.contains(&index) || !partition.gauges.is_open() {
                     continue;
                 }
                 let watch = PartitionWatch::next(&before, partition, self.now);

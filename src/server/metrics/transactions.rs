@@ -9,7 +9,6 @@ use prometheus_client::encoding::DescriptorEncoder;
 
 use super::family::{counter, gauge};
 use crate::metadata::catalogue::Catalogue;
-use crate::metadata::named::is_open;
 use crate::metrics::reports::TransactionReport;
 use crate::types::Handle;
 
@@ -22,7 +21,7 @@ impl StableOffsetStalls {
     /// Call this at each scrape. Returns the longest time for which such an offset has not moved.
     pub fn update(&mut self, catalogue: &Catalogue, now: Instant) -> Duration {
         let partitions = catalogue.topics().iter().flat_map(|topic| &topic.partitions);
-        let stalled = partitions.filter(|one| is_open(one)).filter_map(|partition| {
+        let stalled = partitions.filter(|one| one.gauges.is_open()).filter_map(|partition| {
             let stable = partition.gauges.scraped_last_stable.load(Relaxed);
             let known = self.0.get(&partition.handle).filter(|(offset, _)| *offset == stable);
             let is_behind = stable < partition.gauges.high_watermark.load(Relaxed);
