@@ -16,11 +16,11 @@ use ringlog::server::config::{ColdReadsFlag, EngineFlag, FetchPathFlag, Flags, I
 use ringlog::server::{RunningServer, start};
 use ringlog_client::blocking::Client;
 use ringlog_engine::format::batch;
-use ringlog_engine::io::Io;
 use ringlog_engine::io::blocking::BlockingFs;
 use ringlog_engine::io::buffers::Pool;
 use ringlog_engine::io::host::cpu::residency;
 use ringlog_engine::io::op::OpenHow;
+use ringlog_engine::io::page_bytes;
 use ringlog_engine::io::syscall::{SyscallIo, SyscallOptions};
 use ringlog_wire::protocol::api::{ResponseHeader, encode_request};
 use ringlog_wire::protocol::fetch::{FetchPart, FetchRequest, FetchResponse, Isolation, Parts};
@@ -182,16 +182,11 @@ fn every_path_gives_the_files_bytes_hot_and_cold_on_every_engine() {
 
 /// Number of the logs' bytes that are in the page cache.
 fn cached_bytes(dir: &Path) -> usize {
-    const PAGE: usize = 4096;
-    let mut io = SyscallIo::new(SyscallOptions::inline()).unwrap();
-    let mut cached = 0;
-    for log in logs(dir) {
-        let file = BlockingFs::new(&mut io, Pool::new(1 << 20)).open(&log, OpenHow::default());
-        let (file, len) = (file.unwrap(), std::fs::metadata(&log).unwrap().len());
-        let pages = (0..len).step_by(PAGE);
-        cached += PAGE * pages.filter(|pos| io.is_resident(file, *pos, 1)).count();
-    }
-    cached
+    let pages = logs(dir).into_iter().map(|log| {
+        let file = std::fs::File::open(log).unwrap();
+        residency(&file, 0, file.metadata().unwrap().len()).unwrap().resident
+    });
+    (pages.sum::<u64>() * page_bytes()) as usize
 }
 
 /// Each reply ends inside a batch, so the next one starts before its end.
