@@ -1,15 +1,10 @@
 # shellcheck shell=bash disable=SC2034 # the including script uses `endpoint`.
 # MinIO in place of SeaweedFS, with the functions of scripts/seaweedfs.sh, which must be included too.
 
-# Sets `minio` to the program on PATH, or else to conda-forge's, which micromamba installs into
-# target/minio. Skips the script if neither program is on PATH.
+# Installs MinIO from conda-forge unless its program is on PATH.
 minio_install() {
   need_programs curl
-  minio=$(command -v minio) && return
-  minio=$PWD/target/minio/bin/minio
-  [ ! -x "$minio" ] || return 0
-  command -v micromamba >/dev/null || skip "neither minio nor micromamba is installed"
-  micromamba create -q -y -p "$PWD/target/minio" -c conda-forge minio-server=2025.01.20 >&2 || return 1
+  command -v minio >/dev/null || use_from_conda minio minio-server=2025.01.20
 }
 
 # MinIO would otherwise look for updates, and open its console on all addresses.
@@ -21,7 +16,7 @@ minio_start() { # FOLDER
   endpoint=http://127.0.0.1:$port
   use_dummy_keys
   MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY MINIO_UPDATE=off \
-    MINIO_BROWSER=off MINIO_CALLHOME_ENABLE=off HOME=$folder "$minio" server "$folder/data" \
+    MINIO_BROWSER=off MINIO_CALLHOME_ENABLE=off HOME=$folder minio server "$folder/data" \
     --address "127.0.0.1:$port" --console-address "127.0.0.1:$((port + 1))" \
     --certs-dir "$folder/certs" >>"$folder/store.log" 2>&1 &
   minio_pid=$!

@@ -1,18 +1,14 @@
 # shellcheck shell=bash
 # Functions for the scripts that need a real S3 server. The scripts include this file with `.`, from
 # the root of the repository; it does nothing by itself. It needs curl.
+. scripts/conda.sh
 . scripts/kafka.sh
 . scripts/skip.sh
 
-# Sets `weed` to SeaweedFS's program: the one on PATH, or else version 4.18 from conda-forge, which
-# micromamba installs into target/seaweedfs. Skips the script if neither program is on PATH.
+# Installs SeaweedFS from conda-forge unless its program is on PATH.
 seaweedfs_install() {
   need_programs curl
-  weed=$(command -v weed) && return
-  weed=$PWD/target/seaweedfs/bin/weed
-  [ ! -x "$weed" ] || return 0
-  command -v micromamba >/dev/null || skip "neither weed nor micromamba is installed"
-  micromamba create -q -y -p "$PWD/target/seaweedfs" -c conda-forge seaweedfs=4.18 >&2 || return 1
+  command -v weed >/dev/null || use_from_conda weed seaweedfs=4.18
 }
 
 # Starts SeaweedFS on 127.0.0.1, without telemetry, and creates the bucket `ringlog`. Sets
@@ -26,7 +22,7 @@ seaweedfs_start() { # FOLDER
   endpoint=http://127.0.0.1:$((port + 3))
   use_dummy_keys
   # The paths are relative because that of a Unix socket is limited to 107 bytes.
-  (cd "$folder" && exec "$weed" server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 \
+  (cd "$folder" && exec weed server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 \
     -master.telemetry=false -master.volumeSizeLimitMB=1024 -volume.max=32 \
     -master.port="$port" -volume.port=$((port + 1)) -filer.port=$((port + 2)) \
     -s3 -s3.port=$((port + 3)) -s3.port.iceberg=0 \
