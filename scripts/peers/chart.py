@@ -1,9 +1,9 @@
-"""Draws peak throughput and p99 latency as one SVG, with a row of panels for each topic size."""
+"""Draws throughput for one core and p99 latency as one SVG, with panels for each topic size."""
 
 import math
 from html import escape
 
-from trials import P99, PARTITIONS, THROUGHPUT, Result, Trial, partition_count, results, rounded
+from trials import P99, PARTITIONS, PER_CORE, Result, Trial, partition_count, results, rounded
 
 WIDTH, ROW_HEIGHT, PLOT_WIDTH = 880, 24, 250
 # The left edges of the two panels.
@@ -63,7 +63,7 @@ def grid(top: float, bottom: float, decades: range) -> list[str]:
 
 
 def render(trials: list[Trial]) -> str:
-    peaks = [results(trials, THROUGHPUT, partitions) for partitions in PARTITIONS]
+    peaks = [results(trials, PER_CORE, partitions) for partitions in PARTITIONS]
     tails = [results(trials, P99, partitions) for partitions in PARTITIONS]
     # Both rows of panels share their scales.
     largest = max([1.0] + [result.median for panel in peaks for result in panel.values()])
@@ -71,7 +71,7 @@ def render(trials: list[Trial]) -> str:
     exponents = [math.floor(math.log10(ms)) for ms in latencies] or [0]
     decades = range(min(exponents), max(exponents) + 2)
     parts = [
-        text(THROUGHPUT_X, 20, f"{THROUGHPUT.name}, {THROUGHPUT.unit}", "head"),
+        text(THROUGHPUT_X, 20, f"{PER_CORE.name}, {PER_CORE.unit}", "head"),
         text(THROUGHPUT_X, 38, "more is better"),
         text(P99_X, 20, f"{P99.name}, {P99.unit}", "head"),
         text(P99_X, 38, "less is better; logarithmic scale"),
@@ -94,7 +94,7 @@ def render(trials: list[Trial]) -> str:
     return "\n".join(
         [
             f'<svg xmlns="http://www.w3.org/2000/svg" {size} role="img">',
-            "<title>Peak throughput and p99 latency of each system</title>",
+            "<title>Throughput for one server core and p99 latency of each system</title>",
             f"<style>{STYLE}</style>",
             f'<rect width="{WIDTH}" height="{y}" rx="6" class="page"/>',
             *parts,

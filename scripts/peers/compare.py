@@ -12,6 +12,7 @@ import json
 import os
 import platform
 import random
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -35,10 +36,13 @@ from trials import (
 
 
 def schedule(systems: list[str], rounds: int) -> Iterator[tuple[int, Case]]:
-    """Yields rounds and cases. The systems of one load follow each other, in random order."""
-    for number in range(1, rounds + 1):
-        order = random.Random(number)
-        for kind, rate in dict.fromkeys((metric.kind, metric.rate) for metric in METRICS):
+    """Yields rounds and cases, in each round the systems in random order.
+
+    The rounds of one load follow each other, because a machine's speed can change within an hour.
+    """
+    for kind, rate in dict.fromkeys((metric.kind, metric.rate) for metric in METRICS):
+        for number in range(1, rounds + 1):
+            order = random.Random(number)
             for partitions in (TAILING_PARTITIONS,) if kind == "tailing" else PARTITIONS:
                 for system in order.sample(systems, len(systems)):
                     if system in KINDS[kind]:
@@ -66,7 +70,9 @@ def measure(cache: Path, case: Case) -> str | None:
 
 def current_setup(cache: Path) -> Setup:
     mount = ["findmnt", "--noheadings", "--output", "FSTYPE", "--target", str(cache)]
+    model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     return Setup(
+        processor=model[1] if model else platform.machine(),
         cores=len(os.sched_getaffinity(0)),
         kernel=platform.release(),
         file_system=subprocess.check_output(mount, text=True).split()[-1],

@@ -150,17 +150,15 @@ def method(trials: list[Trial]) -> list[str]:
     congestion = (
         "The systems did not have the same TCP congestion control. On loopback, ringlog and "
         "`ringlog-bench` select `reno`, while the other servers and the Java clients keep the "
-        "machine's default. For the published results that is BBR, which paces even loopback and "
-        "slows large fetches. This may favour ringlog in the end-to-end, drain and tailing "
-        "columns, by an amount that has not been measured. It should hardly affect the append "
-        "columns, because there a Java client sends the records to every system."
+        "machine's default. BBR paces even loopback and slows large fetches, which favours ringlog "
+        "in the end-to-end, drain and tailing columns."
     )
     if all(trial.congestion == "reno" for trial in trials):
         congestion = "Each trial ran in a network namespace whose TCP congestion control is `reno`."
     machine = (
         f"A trial has {setup.warm_up_s} s of warm-up and measures {setup.measure_s} s. Client and "
-        f"server share {setup.cores} cores, so the client's CPU time can limit the peak. Linux "
-        f"{setup.kernel}, {setup.file_system}, {trials[-1].date}. "
+        f"server share {setup.cores} cores, so the client's CPU time can limit the peak. "
+        f"{setup.processor}, Linux {setup.kernel}, {setup.file_system}, {trials[-1].date}. "
         "[trials.jsonl](trials.jsonl) has every trial."
     )
     return [
@@ -179,7 +177,7 @@ def method(trials: list[Trial]) -> list[str]:
 def render(trials: list[Trial]) -> str:
     blocks = [
         *headline(trials),
-        "![Peak throughput and p99 latency of each system](chart.svg)",
+        "![Throughput for one server core and p99 latency of each system](chart.svg)",
         "Each value is the median of one trial in each round, with their range.",
         *(medians(trials, partitions, kind) for kind in KINDS for partitions in PARTITIONS),
         "## Where ringlog loses",

@@ -40,6 +40,7 @@ class Case:
 class Setup:
     """The machine and the settings, which all trials of a folder share."""
 
+    processor: str
     cores: int
     kernel: str
     file_system: str
@@ -59,8 +60,8 @@ class Trial:
     durable: bool
     date: str
     setup: Setup
-    # The default TCP congestion control; empty if it was not recorded.
-    congestion: str = ""
+    # The default TCP congestion control.
+    congestion: str
 
     @staticmethod
     def parse(line: str, round: int, case: Case, setup: Setup) -> "Trial":
