@@ -76,8 +76,8 @@ def current_setup(cache: Path) -> Setup:
         cores=len(os.sched_getaffinity(0)),
         kernel=platform.release(),
         file_system=subprocess.check_output(mount, text=True).split()[-1],
-        warm_up_s=os.environ.get("WARM") or "8",
-        measure_s=os.environ.get("MEASURE") or "6",
+        warm_up_s=os.environ.get("WARM") or "40",
+        measure_s=os.environ.get("MEASURE") or "10",
         ringlog_flags=os.environ.get("RINGLOG_FLAGS", ""),
     )
 

@@ -3,7 +3,7 @@
 #
 #   peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume]]
 #   peers.sh CACHE_DIR SYSTEM PARTITIONS slow
-#   peers.sh CACHE_DIR SYSTEM tailing [RATE]
+#   peers.sh CACHE_DIR SYSTEM tailing
 #
 # SYSTEM is one of
 #   pulsar       standalone, with a journal that is flushed before each ack
@@ -21,7 +21,8 @@
 # With `tailing` (Kafka and ringlog), the client is the ringlog-bench beside $RINGLOG, which runs its
 # workload of that name over Kafka's protocol.
 #
-# WARM (8) and MEASURE (6) set the seconds. KEEP=1 keeps the folder with the data and the logs.
+# WARM (40) and MEASURE (10) set the seconds. On two cores, a JVM needs that long to compile a broker,
+# so a shorter warm-up flatters ringlog. KEEP=1 keeps the folder with the data and the logs.
 # Downloads and data go to CACHE_DIR, so that should be on the disk that is to be measured.
 # compare.py runs this script for all systems and writes a summary.
 # It needs Java 17 with javac, mvn, and for RabbitMQ micromamba. Nothing is installed elsewhere.
@@ -31,9 +32,9 @@ export LC_ALL=C
 fail() { echo "$*" >&2; exit 1; }
 
 [[ $# == [345] && $3 =~ ^([1-9][0-9]*|tailing)$ && ${4:-1} =~ ^([1-9][0-9]*|slow)$ &&
-  ${5:-consume} == consume && ($# != 5 || $3 != tailing && $4 != slow) && $3:${4:-} != tailing:slow ]] ||
-  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS|tailing [RATE [consume] | slow]"
-system=$2 partitions=$3 rate=${4:-0} slow_mb_per_s=40
+  ${5:-consume} == consume && ($# != 5 || $4 != slow) && ($# == 3 || $3 != tailing) ]] ||
+  fail "usage: peers.sh CACHE_DIR SYSTEM PARTITIONS [RATE [consume] | slow], or ... SYSTEM tailing"
+system=$2 partitions=$3 rate=${4:-0} slow_mb_per_s=40 warm=${WARM:-40} measure=${MEASURE:-10}
 case $system in
   pulsar | rabbitmq) client=$system ;;
   kafka | kafka-flush | ringlog) client=kafka ;;
@@ -241,25 +242,25 @@ drive_bytes() {
   awk '{ printf "%.0f", $7 * 512 }' "/sys/dev/block/$(mountpoint --fs-devno "$DRIVE_DIR")/stat"
 }
 
-# Sends up to 1 GB, with as much in flight as Kafka's producer buffers by default. A server may ack
-# what it has yet to write, or to write a second time. So a trial lasts at least as long as the drive
-# needs for all its bytes, with those of a clean stop and of a sync.
+# Sends with as much in flight as Kafka's producer buffers by default. A server may ack what it has yet
+# to write, or to write a second time. So its share is at most the inverse of its write amplification,
+# which includes the warm-up, a clean stop and a sync.
 measure_slow() {
   local first
   sync --file-system "$DRIVE_DIR"
   first=$(drive_bytes)
-  "${load[@]}" -Dwindow=32768 -Drecords=1000000 Load "$label" "$adapter" \
-    "$port" "$partitions" 0 0 40 "${pids[@]}" >"$work/line" 2>"$work/load.log" &
+  "${load[@]}" -Dwindow=32768 -Drecords=500000 Load "$label" "$adapter" \
+    "$port" "$partitions" 0 "$warm" 20 "${pids[@]}" >"$work/line" 2>"$work/load.log" &
   wait $!
   kill "${pids[@]}"
   wait "${pids[@]}" || true
   sync --file-system "$DRIVE_DIR"
   awk -F '[ =]' -v speed="${slow_mb_per_s}e6" -v written=$(($(drive_bytes) - first)) '{
     for (i = 2; i < NF; i += 2) field[$i] = $(i + 1)
-    spent = field["records"] / field["records/s"] * speed
-    if (spent < written) spent = written
-    bytes = field["records"] * 1000
-    printf "%s share=%.3f written=%.2f\n", $0, bytes / spent, written / bytes
+    share = field["records/s"] * 1000 / speed
+    amplification = written / (1000 * (field["warm_up_records"] + field["records"]))
+    if (share > 1 / amplification) share = 1 / amplification
+    printf "%s share=%.3f written=%.2f\n", $0, share, amplification
   }' "$work/line"
 }
 
@@ -309,12 +310,12 @@ label+=" congestion=$(cat /proc/sys/net/ipv4/tcp_congestion_control)"
 # The load runs in the background, so that a signal ends the script at once.
 if [ "$partitions" = tailing ]; then
   "$here/tailing.py" "$label" "$ringlog-bench" --kafka "127.0.0.1:$port" --pid "${pids[0]}" \
-    --rate "$rate" --warm-up "${WARM:-8}" --duration "${MEASURE:-6}s" --dir . 2>"$work/load.log" &
+    --rate 0 --warm-up "$warm" --duration "${measure}s" --dir . 2>"$work/load.log" &
 elif [ "$rate" = slow ]; then
   measure_slow
   exit
 else
   "${load[@]}" Load "$label" "$adapter" \
-    "$port" "$partitions" "$rate" "${WARM:-8}" "${MEASURE:-6}" "${pids[@]}" 2>"$work/load.log" &
+    "$port" "$partitions" "$rate" "$warm" "$measure" "${pids[@]}" 2>"$work/load.log" &
 fi
 wait $!

@@ -132,10 +132,10 @@ def method(trials: list[Trial]) -> list[str]:
     )
     slow = (
         "The slow drive is emulated, with 40 MB/s, 0.5 ms for a cache flush, and ext4. A trial "
-        "sends for 40 s or 1 GB, without a warm-up, with 32,768 records in flight. The share is "
-        "the bytes of values over those that the drive could have written meanwhile. Write-back is "
-        "on the clock: a trial lasts at least as long as the drive needs for all its bytes, with "
-        "those of a clean stop and of a sync."
+        "has 32,768 records in flight and measures 20 s. That and its warm-up each end after "
+        "500 MB. The share is the acked MB/s of values over the drive's. Write-back is on the "
+        "clock: the share is at most the inverse of the write amplification, which counts all "
+        "bytes up to a clean stop and a sync."
     )
     consumer = (
         "End-to-end latency lasts until Kafka's Java consumer, with its defaults, has the record. "
@@ -145,7 +145,7 @@ def method(trials: list[Trial]) -> list[str]:
     tailing = (
         "The tailing columns come from `ringlog-bench run tailing --kafka`, whose client needs far "
         "less CPU time than Java's. Four producers send records of 1 KiB, and four consumers read "
-        "them at once. Its latencies are end-to-end, and its peak counts the records read."
+        "them at once. Both columns count the records read."
     )
     congestion = (
         "The systems did not have the same TCP congestion control. On loopback, ringlog and "

@@ -8,11 +8,6 @@ import json
 import subprocess
 import sys
 
-# The positions of two percentiles in the benchmark's `quantiles_ms`.
-P50, P99 = 0, 3
-# A fixed rate counts as kept if this share of it was read.
-KEPT_SHARE = 0.95
-
 
 def main() -> None:
     label, bench, *flags = sys.argv[1:]
@@ -22,12 +17,7 @@ def main() -> None:
         sys.exit(f"{label}: {row['timeline']['failure'] or row['timeline']['ended_early']}")
     measured = row["timeline"]["phases"][-1]
     rate = measured["read"]["records"] / measured["seconds"]
-    latencies = measured["end_to_end"]["quantiles_ms"]
-    is_behind = rate < KEPT_SHARE * float(flags[flags.index("--rate") + 1])
-    print(
-        f"{label} records/s={rate:.0f} p50_ms={latencies[P50]:.2f}",
-        f"p99_ms={latencies[P99]:.2f}{' BEHIND' * is_behind}",
-    )
+    print(f"{label} records/s={rate:.0f} records/cpu_s={rate / measured['server_cores']:.0f}")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 import json
 import statistics
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 
@@ -25,7 +25,7 @@ KINDS = {
     "consume": ("ringlog", "kafka"),
     "tailing": ("ringlog", "kafka", "kafka-flush"),
 }
-TAILING_PARTITIONS, TAILING_RATE = 100, 20_000
+TAILING_PARTITIONS = 100
 
 
 @dataclass(frozen=True)
@@ -98,7 +98,6 @@ PER_CORE = Metric(
     "throughput for one server core", "records/s", "records/cpu_s", PEAK, more_is_better=True
 )
 SHARE = Metric("share of a slow drive", "", "share", PEAK, "slow", more_is_better=True)
-AT_RATE = f"at {TAILING_RATE:,} records/s"
 METRICS = (
     PER_CORE,
     THROUGHPUT,
@@ -109,9 +108,8 @@ METRICS = (
     Metric(f"end-to-end p50 at {RATE:,} records/s", "ms", "p50_ms", RATE, "consume"),
     Metric(f"end-to-end p99 at {RATE:,} records/s", "ms", "p99_ms", RATE, "consume"),
     Metric("backlog drain", "MB/s", "drain_mb/s", RATE, "consume", more_is_better=True),
-    Metric("tailing peak", "records/s", "records/s", PEAK, "tailing", more_is_better=True),
-    Metric(f"tailing p50 {AT_RATE}", "ms", "p50_ms", TAILING_RATE, "tailing"),
-    Metric(f"tailing p99 {AT_RATE}", "ms", "p99_ms", TAILING_RATE, "tailing"),
+    replace(PER_CORE, name="tailing throughput for one server core", kind="tailing"),
+    replace(THROUGHPUT, name="tailing peak", kind="tailing"),
 )
 
 

@@ -138,7 +138,7 @@ public final class Load {
     processorSeconds(server); // Loads its classes now, so that the pause below is short.
 
     // The measurement begins with nothing in flight, so it inherits no backlog from the warm-up.
-    load.run(Integer.parseInt(args[5]));
+    int warmUpRecords = load.run(Integer.parseInt(args[5]));
     double before = processorSeconds(server);
     long start = System.nanoTime();
     int records = load.run(seconds);
@@ -148,9 +148,9 @@ public final class Load {
     Arrays.sort(load.micros, 0, records);
     boolean behind = records / elapsed < 0.97 * rate;
     return String.format(Locale.ROOT,
-        "%s partitions=%d rate=%s records=%d records/s=%.0f p50_ms=%.2f p99_ms=%.2f"
-            + " records/cpu_s=%.0f",
-        args[0], partitions, rate == 0 ? "closed" : rate, records, records / elapsed,
+        "%s partitions=%d rate=%s warm_up_records=%d records=%d records/s=%.0f p50_ms=%.2f"
+            + " p99_ms=%.2f records/cpu_s=%.0f",
+        args[0], partitions, rate == 0 ? "closed" : rate, warmUpRecords, records, records / elapsed,
         load.micros[records / 2] / 1e3, load.micros[(int) (records * 0.99)] / 1e3,
         records / processor) + adapter.finish() + (behind ? " BEHIND" : "");
   }
