@@ -2,7 +2,9 @@
 //! `kafka-dump-log` prints. As there, a tagged field appears only if it differs from its default.
 
 use ringlog_kafka::messages::TopicPartitions;
-use ringlog_kafka::stored::{StoredTransaction, TRANSACTION_VERSION, TransactionRecord};
+use ringlog_kafka::stored::{
+    StoredTransaction, TRANSACTION_VERSION, TransactionRecord, TransactionStatus,
+};
 use serde_json::Value;
 
 use super::decoder::{DecodeFault, Node, RecordFields, checked, leaf, object};
@@ -23,6 +25,8 @@ fn transaction(stored: StoredTransaction) -> Node {
         object([("topic", leaf(one.topic)), ("partitionIds", leaf(one.partitions))])
     };
     let partitions = stored.partitions.map(|all| Node::List(all.into_iter().map(topic).collect()));
+    let status = TransactionStatus::from_id(stored.status)
+        .map_or_else(|| stored.status.to_string(), |status| status.name().into());
     object([
         ("producerId", leaf(stored.producer_id)),
         ("previousProducerId", tagged(stored.previous_producer_id, -1)),
@@ -30,7 +34,7 @@ fn transaction(stored: StoredTransaction) -> Node {
         ("producerEpoch", leaf(stored.producer_epoch)),
         ("nextProducerEpoch", tagged(stored.next_producer_epoch.into(), -1)),
         ("transactionTimeoutMs", leaf(stored.timeout_ms)),
-        ("transactionStatus", leaf(stored.status)),
+        ("transactionStatus", leaf(status)),
         ("transactionPartitions", partitions.or(leaf(Value::Null))),
         ("transactionLastUpdateTimestampMs", leaf(stored.last_update_timestamp)),
         ("transactionStartTimestampMs", leaf(stored.start_timestamp)),
