@@ -91,7 +91,8 @@ measure() { # SYSTEM
   echo "recovery $1 $(($(cpu_ms) - before)) 0"
   for topic in "${topics[@]}"; do
     before=$(cpu_ms)
-    tool kafka.admin.ConfigCommand --alter --topic "$topic" --add-config cleanup.policy=compact
+    tool org.apache.kafka.tools.ConfigCommand --alter --topic "$topic" \
+      --add-config cleanup.policy=compact
     await_line "$server_pid" run/data/cleaner-offset-checkpoint "^$topic 0 $records$"
     echo "$topic $1 $(($(cpu_ms) - before)) $(cat "run/data/$topic-0"/*.log | wc -c)"
   done

@@ -106,10 +106,8 @@ start_for_anonymous() { # FOLDER RESOURCE_FLAGS
 
 # Runs one of Kafka's programs against the server at `bootstrap`.
 tool() ( # CLASS [ARGUMENTS]
-  class=org.apache.kafka.tools.$1
-  [[ $1 != kafka.* ]] || class=$1
   echo "+ $*" >&2
-  kafka_exec ${tool_flags:-} "$class" --bootstrap-server "$bootstrap" "${@:2}"
+  kafka_exec ${tool_flags:-} "org.apache.kafka.tools.$1" --bootstrap-server "$bootstrap" "${@:2}"
 )
 
 # ---- Checks

@@ -29,7 +29,7 @@ records() { # [FLAGS of the console consumer]
 test_topic_and_group() {
   tool TopicCommand --create --topic orders --partitions 4
   [ "$SERVER" = kafka ] ||
-    tool kafka.admin.ConfigCommand --alter --topic orders --add-config flush.policy=group
+    tool ConfigCommand --alter --topic orders --add-config flush.policy=group
   seq 2000 | sed 's/.*/number:&\tkey &\tvalue &/' |
     tool ConsoleProducer --topic orders --reader-property=parse.{headers,key}=true
   records --group billing >source.records

@@ -111,7 +111,7 @@ test_acl_and_config_tools() {
   security_commands '### Java' | sed s/server.pem/ca.pem/ | sh -e
   local bob="tools $bootstrap SCRAM-SHA-512 bob bob-secret"
   local rules=(--allow-principal User:bob --producer --consumer --topic tools --group tools)
-  admin_tool kafka.admin.ConfigCommand --alter --user bob \
+  admin_tool ConfigCommand --alter --user bob \
     --add-config 'SCRAM-SHA-512=[iterations=8192,password=bob-secret]' | expect 1 '^Completed updating'
   admin user list | expect 1 '^bob'
   kcat_driver <<<"$bob" | expect 1 'Topic authorization failed'
@@ -126,9 +126,9 @@ test_acl_and_config_tools() {
   admin acl list | expect 0 tools
   kcat_driver <<<"$bob" | expect 1 'Topic authorization failed'
 
-  admin_tool kafka.admin.ConfigCommand --describe --entity-type users |
+  admin_tool ConfigCommand --describe --entity-type users |
     expect 1 "'bob' are SCRAM-SHA-512=iterations=8192$" 1 "'alice' are SCRAM-SHA-256=.*SCRAM-SHA-512="
-  admin_tool kafka.admin.ConfigCommand --alter --user bob --delete-config SCRAM-SHA-512
+  admin_tool ConfigCommand --alter --user bob --delete-config SCRAM-SHA-512
   kcat_driver <<<"$bob" | expect 1 'SASL authentication error'
 }
 

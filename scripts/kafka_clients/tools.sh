@@ -17,7 +17,7 @@ start_suite() {
 }
 
 topics() { tool TopicCommand "$@"; }
-configs() { tool kafka.admin.ConfigCommand "$@"; }
+configs() { tool ConfigCommand "$@"; }
 groups() { tool consumer.group.ConsumerGroupCommand "$@"; }
 offsets() { tool GetOffsetShell --topic "$@"; }
 produce() { tool ConsoleProducer --topic "$@"; }
