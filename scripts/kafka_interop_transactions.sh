@@ -178,7 +178,8 @@ leave_prepared() {
     cut_last_batch __consumer_offsets "$id" endTxnMarker
     cut_last_batch __transaction_state "$id" "$id"
     "$ringlog" dump --transaction-log-decoder data/__transaction_state-*/*.log 2>>server.log |
-      grep -- "$id" | tail -n 1 | grep -qE 'Status":"Prepare(Commit|Abort)' || fail "$id is not left prepared"
+      grep -- "$id" | tail -n 1 | grep -qE '"transactionStatus":"Prepare(Commit|Abort)"' ||
+      fail "$id is not left prepared"
   done
   rm data/{.kafka_cleanshutdown,recovery-point-offset-checkpoint}
 }
