@@ -150,8 +150,9 @@ def method(trials: list[Trial]) -> list[str]:
     congestion = (
         "The systems did not have the same TCP congestion control. On loopback, ringlog and "
         "`ringlog-bench` select `reno`, while the other servers and the Java clients keep the "
-        "machine's default. BBR paces even loopback and slows large fetches, which favours ringlog "
-        "in the end-to-end, drain and tailing columns."
+        "machine's default. If that is BBR, it paces even loopback and slows large fetches. This "
+        "may favour ringlog in the end-to-end, drain and tailing columns, by an amount that has "
+        "not been measured."
     )
     if all(trial.congestion == "reno" for trial in trials):
         congestion = "Each trial ran in a network namespace whose TCP congestion control is `reno`."
