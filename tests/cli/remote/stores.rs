@@ -221,6 +221,20 @@ fn a_segment_that_the_bucket_has_lost_is_uploaded_again() {
 }
 
 #[test]
+fn a_lost_segment_is_found_even_if_its_log_opens_after_the_first_sweep() {
+    let site = copied_site(&[], "ab|");
+    site.s3.remove(&segment_key(&site));
+    let sweeps =
+        || site.s3.count(|it| it.request.query.get("prefix").is_some_and(|it| it == "prefix/"));
+    let before = sweeps();
+    site.s3.inject(|it| it.key.ends_with("/chunks").then_some(Fault::Pause));
+    let server = site.serve("a", &[]);
+    wait_until(&server, "the prefix is listed", || sweeps() > before);
+    site.s3.heal();
+    await_line(&server, "t-0: the bucket has lost objects of 1 segments");
+}
+
+#[test]
 fn deletions_that_keep_failing_show_in_the_status_until_they_work() {
     let site = copied_site(&[], "ab|c");
     let server = site.serve("a", &[]);

@@ -33,13 +33,15 @@ struct Deletions<'a> {
     sweep_at: Instant,
     /// The keys of probes in the last sweep's listing.
     probes: Vec<String>,
+    /// The partitions whose copies the last sweep did not know yet.
+    unswept: Vec<Rc<Tracked>>,
 }
 
 pub(super) async fn run(cx: Rc<UploadContext>) {
     let grace = GRACE_MAX.min(cx.interval * GRACE_INTERVALS);
-    let (keys, needed, probes, mut failures): (_, _, _, u32) = Default::default();
-    let mut it =
-        Deletions { cx: &cx, grace, keys, needed, list_at: now(), sweep_at: now(), probes };
+    let (keys, needed, probes, unswept) = Default::default();
+    let (list_at, sweep_at, mut failures) = (now(), now(), 0u32);
+    let mut it = Deletions { cx: &cx, grace, keys, needed, list_at, sweep_at, probes, unswept };
     loop {
         let dropped = std::mem::take(&mut cx.garbage.borrow_mut().dropped);
         it.keys.extend(dropped.into_iter().take(KEYS_MAX.saturating_sub(it.keys.len())));
@@ -73,9 +75,11 @@ impl Deletions<'_> {
 
     /// Lists the whole prefix, to find the objects that nothing names, and those that are missing.
     async fn sweep(&mut self) -> Result<(), StoreError> {
-        if now() < self.sweep_at {
+        if now() < self.sweep_at && self.unswept.iter().all(|it| it.committed().is_none()) {
             return Ok(());
         }
+        let mut unswept = self.cx.partitions();
+        unswept.retain(|it| !it.progress.borrow().was_settled() && it.committed().is_none());
         // Only this task deletes, so all that is committed before the listing must be in it.
         let copies = self.cx.partitions().into_iter().filter_map(|it| Some((it.committed()?, it)));
         let copies = Vec::from_iter(copies);
@@ -87,7 +91,7 @@ impl Deletions<'_> {
         let (new, mut keys): (Vec<_>, Vec<_>) = keys.partition(|key| is_probe_key(key));
         keys.extend(std::mem::replace(&mut self.probes, new));
         self.cx.garbage.borrow_mut().listed = Some(keys);
-        self.sweep_at = now() + SWEEP_INTERVAL;
+        (self.sweep_at, self.unswept) = (now() + SWEEP_INTERVAL, unswept);
         Ok(())
     }
 }
