@@ -1,5 +1,6 @@
 //! Trials with a background reader. That runs at the lowest priority, so other tests would starve
-//! it while the live records use up the write limit. These tests therefore run one at a time.
+//! it. These tests therefore run one at a time. Other programs may still starve it for minutes, so
+//! the live rates are too low to use up the write limit meanwhile.
 
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -23,11 +24,10 @@ fn measure<'w>(words: impl Iterator<Item = &'w str>) -> Value {
 #[test]
 fn hotcold_states_the_size_that_it_read_over_all_partitions() {
     let _alone = alone();
-    let words = "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --smoke";
+    let words = "hotcold --rounds 1 --seconds 0.05 --partitions 6 --readers 2 --rate 20 --smoke";
     // With direct I/O the server's own counter is exact, so that other programs' writes to the
-    // device do not count against the limit. The rate is so low that the live records do not use
-    // it up either, even if those programs starve the reader for minutes.
-    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync", "--rate=20"];
+    // device do not count against the limit.
+    let direct = ["--flags=--io direct --prealloc none --flush-method fdatasync"];
     for (size, flags) in [("--log 48MiB", &[][..]), ("--log 8GiB --max-write 300MiB", &direct)] {
         let result = measure(words.split(' ').chain(size.split(' ')).chain(flags.iter().copied()));
         let rows = result["rows"].as_array().unwrap();
@@ -45,7 +45,7 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
 #[test]
 fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
     let _alone = alone();
-    let result = measure("hotcold --rounds 1 --seconds 0.3 --max-write 2GiB".split(' '));
+    let result = measure("hotcold --rounds 1 --seconds 0.3 --rate 20 --log 256MiB".split(' '));
     let rows = result["rows"].as_array().unwrap();
     let trial = |name: &str| rows.iter().find(|it| it["case"]["name"] == name).expect(name);
     let control = trial("live, hot reader");
