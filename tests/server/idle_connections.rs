@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use crate::support::engines::engines;
 use crate::support::process::{Server, output_of, ringlog};
+use crate::support::wait::becomes_true;
 
 /// More connections than the completion queue of an ordinary ring has entries.
 const CROWD: usize = 5000;
@@ -48,12 +49,15 @@ fn idle_connections_cannot_fill_the_ring_of_a_small_locked_memory_limit() {
         let data = dir.path().join(locked.to_string());
         let mut server = Server::start(&data, 1, &[], little);
         let mut idle = crowd(&server, count);
-        // A connection too many is closed at once and not left waiting.
-        let refused = idle.iter().filter(|socket| is_closed(socket)).count();
-        if refused == 0 {
+        let stats = ["stats", "--server", &server.addresses[0]];
+        let is_admitted = || ringlog(&stats).output().unwrap().status.success();
+        if is_admitted() {
             answers(&server, "t");
+        } else {
+            assert!(idle.iter().any(is_closed), "a connection too many is left waiting");
         }
         idle.truncate(count / 20);
+        assert!(becomes_true(is_admitted), "{locked}: {}", server.log_text());
         answers(&server, "u");
         assert!(server.stop().success(), "{locked}: {}", server.log_text());
     }
