@@ -116,8 +116,11 @@ fn a_load_on_one_of_two_directories_ends_before_that_is_full() {
     let words = "produce --smoke --partitions 1 --rate 1000 --batch 20 --record 50000 \
                  --seconds 600 --flags=--flush=os --dir a --dir b";
     let Some(output) = on_small_drives(words) else { return };
-    let warning = report(&output)["verdict"]["disturbed"].to_string();
-    assert!(warning.contains("ended early"), "{warning}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(report["verdict"]["disturbed"].to_string().contains("ended early"), "{output:?}");
+    // A busy machine sends too late, and so the only trial does not count.
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() || said.contains("not measured within --max-write"), "{said}");
 }
 
 #[test]
@@ -126,11 +129,18 @@ fn a_run_writes_more_than_a_small_drive_holds() {
     if !needs::tmpfs_dir().is_some_and(|dir| needs::has_direct_io(dir.path())) {
         return;
     }
-    let words = "quick --passes 12 --rows 'raw append,produce os' --dir a";
-    let Some(output) = on_small_drives(words) else { return };
-    assert!(String::from_utf8_lossy(&output.stderr).contains("MB/s written"), "{output:?}");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let rows = report["rows"].as_array().unwrap().iter().map(|trial| &trial["row"]);
-    let bytes = rows.filter(|row| row["arm"] == "server").map(|row| row["bytes"].as_u64().unwrap());
-    assert!(bytes.sum::<u64>() > 400 << 20, "{}", report["answer"]);
+    // A busy machine needs more passes for that.
+    for passes in [12, 48, 192] {
+        let words = format!("quick --passes {passes} --rows 'raw append,produce os' --dir a");
+        let Some(output) = on_small_drives(&words) else { return };
+        assert!(String::from_utf8_lossy(&output.stderr).contains("MB/s written"), "{output:?}");
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let rows = report["rows"].as_array().unwrap().iter().map(|trial| &trial["row"]);
+        let rows = Vec::from_iter(rows.filter(|row| row["arm"] == "server"));
+        if rows.iter().map(|row| row["bytes"].as_u64().unwrap()).sum::<u64>() > 400 << 20 {
+            return;
+        }
+        assert!(rows.len() >= passes, "{}", report["answer"]);
+    }
+    panic!("no run has written more than the drive holds");
 }
