@@ -45,7 +45,7 @@ fn hotcold_states_the_size_that_it_read_over_all_partitions() {
 #[test]
 fn hotcold_has_a_hot_reader_as_its_control_and_advises_no_cold_reads() {
     let _alone = alone();
-    let result = measure("hotcold --rounds 1 --seconds 0.3 --rate 20 --log 256MiB".split(' '));
+    let result = measure("hotcold --rounds 1 --seconds 0.3 --rate 20 --max-write 2GiB".split(' '));
     let rows = result["rows"].as_array().unwrap();
     let trial = |name: &str| rows.iter().find(|it| it["case"]["name"] == name).expect(name);
     let control = trial("live, hot reader");
