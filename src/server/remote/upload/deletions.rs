@@ -78,11 +78,15 @@ impl Deletions<'_> {
         if now() < self.sweep_at && self.unswept.iter().all(|it| it.committed().is_none()) {
             return Ok(());
         }
-        let mut unswept = self.cx.partitions();
-        unswept.retain(|it| !it.progress.borrow().was_settled() && it.committed().is_none());
         // Only this task deletes, so all that is committed before the listing must be in it.
-        let copies = self.cx.partitions().into_iter().filter_map(|it| Some((it.committed()?, it)));
-        let copies = Vec::from_iter(copies);
+        let (mut copies, mut unswept) = (Vec::new(), Vec::new());
+        for partition in self.cx.partitions() {
+            if let Some(copy) = partition.committed() {
+                copies.push((copy, partition));
+            } else if !partition.progress.borrow().was_settled() {
+                unswept.push(partition);
+            }
+        }
         let listed = self.cx.transfers.store().list("").await?;
         let present = BTreeSet::from_iter(listed.iter().map(|object| object.key.as_str()));
         copies.iter().for_each(|(copy, partition)| note_missing(partition, copy, &present));
