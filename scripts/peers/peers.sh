@@ -249,7 +249,7 @@ measure_slow() {
   local first
   sync --file-system "$DRIVE_DIR"
   first=$(drive_bytes)
-  "${load[@]}" -Dwindow=32768 -Drecords=500000 Load "$label" "$adapter" \
+  "${load[@]}" -Dwindow=32768 -Drecords=1000000 Load "$label" "$adapter" \
     "$port" "$partitions" 0 "$warm" 20 "${pids[@]}" >"$work/line" 2>"$work/load.log" &
   wait $!
   kill "${pids[@]}"

@@ -133,7 +133,7 @@ def method(trials: list[Trial]) -> list[str]:
     slow = (
         "The slow drive is emulated, with 40 MB/s, 0.5 ms for a cache flush, and ext4. A trial "
         "has 32,768 records in flight and measures 20 s. That and its warm-up each end after "
-        "500 MB. The share is the acked MB/s of values over the drive's. Write-back is on the "
+        "1 GB. The share is the acked MB/s of values over the drive's. Write-back is on the "
         "clock: the share is at most the inverse of the write amplification, which counts all "
         "bytes up to a clean stop and a sync."
     )
