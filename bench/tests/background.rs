@@ -1,6 +1,6 @@
 //! Trials with a background reader. That runs at the lowest priority, so other tests would starve
 //! it. These tests therefore run one at a time. Other programs may still starve it for minutes, so
-//! the live rates are too low to use up the write limit meanwhile.
+//! the live loads are too small to use up the write limit meanwhile.
 
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -663,7 +663,7 @@ fn nothing_is_left_for_later() {
 }
 
 #[test]
-fn every_part_is_on_the_map_and_every_cargo_call_names_its_packages() {
+fn every_part_is_on_the_map_and_every_cargo_call_names_its_workspace() {
     let map = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let mut faults = Vec::new();
     // The inside of a layer is explained by its `mod.rs`.
@@ -699,8 +699,9 @@ fn every_part_is_on_the_map_and_every_cargo_call_names_its_packages() {
             let call = ["cargo build", "cargo test", "cargo clippy", "cargo check", "cargo doc"]
                 .iter()
                 .any(|call| line.contains(call));
-            if call && !["--workspace", "--package", "--version"].iter().any(|it| line.contains(it))
-            {
+            // The workspace's features would replace this crate's pure-Rust zstd.
+            let allowed = ["--workspace", "--version", "--package ringlog-wire --lib zstd"];
+            if call && !allowed.iter().any(|it| line.contains(it)) {
                 faults.push(format!("{}: {}", path.display(), line.trim()));
             }
         }

@@ -118,9 +118,10 @@ fn a_load_on_one_of_two_directories_ends_before_that_is_full() {
     let Some(output) = on_small_drives(words) else { return };
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(report["verdict"]["disturbed"].to_string().contains("ended early"), "{output:?}");
-    // A busy machine sends too late, and so the only trial does not count.
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() || said.contains("not measured within --max-write"), "{said}");
+    // A busy machine may send too late. Then the only trial does not count, and the run fails.
+    let invalid = report["rows"][0]["row"]["invalid"].as_array().unwrap();
+    assert!(invalid.iter().all(|why| why.to_string().contains("sent late")), "{invalid:?}");
+    assert_eq!(output.status.success(), invalid.is_empty(), "{output:?}");
 }
 
 #[test]
