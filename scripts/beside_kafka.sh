@@ -32,5 +32,5 @@ kafka_start kafka 19092 log.segment.delete.delay.ms=0
 pin_server
 ringlog_start ringlog 19094 1
 pin_server
-"$ringlog-bench" run "$1.toml" --dir . --rounds 6 --seconds 1 >/dev/null
+"$ringlog-bench" run "$1.toml" --dir . --rounds 12 --seconds 1 >/dev/null
 "$ringlog-bench" run "$1.toml" --dir . --out "$out" "${@:3}"
